@@ -171,7 +171,7 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
         for line, question in [
             (f"abuse delete-message bob {identity}", "<img> insult\ufffd"),
             (f"abuse delete-file {url}", f"a.bin (7 B), uploaded by {creator}. Type"),
-            ("abuse delete-offline bob", "has 2 in all. Type"),
+            ("abuse delete-offline bob", "has 2 in total. Type"),
             (f"abuse destroy-rooms {creator}", "erases 1 room. Type"),
             ("user lock-out eve", "only the new password works. Type"),
         ]:

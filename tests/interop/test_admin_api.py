@@ -160,4 +160,4 @@ async def test_the_lists_work_with_a_node_of_release_0_2(harness: Harness) -> No
         assert re.search(r"ann@example.test +offline", text(node, "user", "list", "--table"))
         node.xmpp("user", "password", "ann", given=PASSWORD)
         assert await logs_in(node, "ann") and "did you mean ann?" in text(node, "user", "password", "annn", code=1)
-        assert "a release that cannot do this" in text(node, "user", "disable", "ann", code=1)
+        assert "release does not support this command" in text(node, "user", "disable", "ann", code=1)

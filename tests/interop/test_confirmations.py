@@ -89,7 +89,7 @@ async def test_disabled_uploads_keep_their_settings(harness: Harness) -> None:
             ("chat disable", "chat enable --upload-url https://a.test"),
             ("chat enable --without upload", "chat enable --with upload"),
         ]:
-            assert "off, stored files stay for 3650 days" in xmpp(node, off)
+            assert "off, stored files are kept for 3650 days" in xmpp(node, off)
             assert call(node, "show_chat")["upload"] is None
             assert call(node, "show_upload") == {"enabled": False, "settings": settings}
             xmpp(node, on)

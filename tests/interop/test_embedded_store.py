@@ -281,7 +281,7 @@ async def test_a_survivor_with_a_gap_says_so_and_goes_on(cluster: StoreCluster) 
     survivor.configure()
     await aside(survivor.start)
     await eventually(lambda: cluster.state(survivor) == "gap", "the gap is named", 30)
-    assert "without 3 records that its store lacked" in survivor.printed("cluster recover --yes")
+    assert "without 3 records that were missing from its store" in survivor.printed("cluster recover --yes")
     await say(await cluster.login(ann, survivor), bob, ["after"])
     for host in lost:
         host.forget()

@@ -128,7 +128,7 @@ def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
         (["join", f"127.0.31.1:{5221 + site.offset}/{pin}/{secret}"], 1, "the handshake failed"),
         (["join", good, "--name", "xmpp1"], 1, "a running member has the name xmpp1"),
         (["join", good, "--listen", "127.0.31.1"], 1, "--port-offset"),
-        (["join", good, "--listen", "0.0.0.0"], 2, "no address that others reach"),
+        (["join", good, "--listen", "0.0.0.0"], 2, "not reachable from other hosts"),
         (["init", "not_a domain"], 2, "the domain"),
         (["init", DOMAIN, "--upload-url", "chat"], 2, "--upload-url"),
         (["init", DOMAIN, "--certificate-file", "missing.crt", "--key-file", "missing.key"], 2, "missing.crt"),
@@ -136,10 +136,10 @@ def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
         said = site.refused(2, *words, code=code)
         assert expected in said and secret not in said, words
     assert not site.home(2).exists()
-    assert "has a node already" in site.refused(1, "init", DOMAIN)
-    assert "has a node already" in site.refused(1, "join", good)
+    assert "already contains a node" in site.refused(1, "init", DOMAIN)
+    assert "already contains a node" in site.refused(1, "join", good)
     site.do(3, "domain", DOMAIN, "--name", "xmpp3")
-    assert "has a node already" in site.refused(3, "join", good)
+    assert "already contains a node" in site.refused(3, "join", good)
 
     def answer(request: str) -> str:
         context = ssl.create_default_context(cafile=site.home(1) / "internal-ca.crt")
@@ -182,14 +182,14 @@ def test_a_command_that_failed_or_was_killed_can_be_repeated(site: Site) -> None
     assert failed.returncode == 1 and "repeat this command" in failed.stderr
 
     cluster = interrupt(site, 1, "init", DOMAIN)
-    assert "has a node already" in site.refused(1, "init", "another.test")
+    assert "already contains a node" in site.refused(1, "init", "another.test")
     made = site.do(1, "init", DOMAIN)
     assert made["cluster_id"] == cluster and site.do(1, "chat", "show")["missing"] == []
 
     assert interrupt(site, 2, "join", made["invitation"]) == cluster
-    assert "has a node already" in site.refused(2, "init", DOMAIN)
+    assert "already contains a node" in site.refused(2, "init", DOMAIN)
     assert site.do(2, "join", made["invitation"])["voters"] == 2
-    assert "has a node already" in site.refused(2, "join", made["invitation"])
+    assert "already contains a node" in site.refused(2, "join", made["invitation"])
 
 
 @pytest.mark.slow

@@ -174,7 +174,7 @@ async def test_jitsi_moves_to_a_cluster_and_outlives_a_silent_node(site: Site) -
     assert "not set up" in site.xmpp("xmpp1", "jitsi status", code=1)
 
     early = site.xmpp("xmpp1", "jitsi setup --env -", given=ENV, code=1)
-    assert "Success" not in early and f"xmpp3 does not answer this host at {site.addresses['xmpp3']}:5280" in early
+    assert "Success" not in early and f"xmpp3 is unreachable from this host at {site.addresses['xmpp3']}:5280" in early
     wait_until(lambda: {"jitsi_port_missing", "jicofo_missing", "videobridge_missing"} <= site.findings("xmpp3"), "the doctor names all")
     site.xmpp("xmpp3", "jitsi listen 127.0.0.1")
     site.start("xmpp3")

@@ -73,7 +73,7 @@ async def test_jitsi_keeps_its_login_accounts_and_relays(harness: Harness) -> No
         call(node, "set_jitsi", accounts=[{"program": it, "password": OLD} for it in ("jicofo", "jvb", "jigasi", "recorder")], **wanted)
         before = call(node, "list_users"), call(node, "list_rooms")
         # The node lacks Jitsi's ports, which is a warning.
-        assert "has these settings" in xmpp(node, "jitsi setup --domain meet.jitsi --without polls", code=1)
+        assert "the settings are applied" in xmpp(node, "jitsi setup --domain meet.jitsi --without polls", code=1)
         after = call(node, "reveal_settings", domain="meet.jitsi")["jitsi"]
         assert after | wanted == after and not after["features"]["polls"]
         assert (call(node, "list_users"), call(node, "list_rooms")) == before

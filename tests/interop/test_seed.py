@@ -452,12 +452,12 @@ def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_pa
         before = has()
         # Nobody is there.
         done = deployment.try_xmpp(host, "cluster join 127.0.3.9 --discard", **other)
-        assert done.returncode != 0 and "127.0.3.9" in done.stderr and "alone again" in done.stderr, done
+        assert done.returncode != 0 and "127.0.3.9" in done.stderr and "standalone again" in done.stderr, done
         assert has() == before and not (tmp_path / "bridges.json").exists()
         # What it is for life.
         for line, words in [
-            ("cluster initialize --id another", "keeps its id"),
-            (f"domain {DOMAIN} --name xmpp8", "keeps that name"),
+            ("cluster initialize --id another", "ID cannot be changed"),
+            (f"domain {DOMAIN} --name xmpp8", "cannot be renamed"),
         ]:
             done = deployment.try_xmpp(host, line, **other)
             assert done.returncode == 1 and words in done.stderr, (line, done)
@@ -470,7 +470,7 @@ def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_pa
         file.write_text(text.replace('"xmpp9"', '"xmpp8"'))
         deployment.xmpp(host, "disable", **other)
         done = deployment.try_xmpp(host, "enable", **other)
-        assert done.returncode == 1 and "keeps that name" in done.stderr, done
+        assert done.returncode == 1 and "cannot be renamed" in done.stderr, done
         file.write_text(text)
         deployment.xmpp(host, "enable", **other)
         assert has() == before

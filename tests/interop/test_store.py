@@ -178,7 +178,7 @@ def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str,
     place = f"backup --recipient {seal} s3://{BUCKET}/xmpp"
     cases = [
         (place.replace(BUCKET, "missing"), {}, "there is no bucket missing"),
-        (f"backup show s3://{BUCKET}/nothing", {}, "no backup is there"),
+        (f"backup show s3://{BUCKET}/nothing", {}, "no backup was found"),
         (place, {"AWS_SECRET_ACCESS_KEY": ""}, "no credentials"),
         (place, {"AWS_ENDPOINT_URL": "http://127.0.0.1:1"}, "refused"),
         (place, {"AWS_ENDPOINT_URL": store.replace("http", "https")}, "http://"),

@@ -13,39 +13,39 @@ use super::{Answer, Failure, Output, done, odd, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AbuseCommand {
-    /// Show the top users of CPU time and of each budget.
+    /// Show the top consumers of CPU time and of each storage budget.
     Top {
-        /// How many to show for each resource, at most 100 [default: 5].
+        /// Number of entries per resource, up to 100 [default: 5].
         #[arg(long, value_name = "NUMBER")]
         limit: Option<u32>,
     },
-    /// Search the messages of a user or a room, and show the newest with their ids. The node logs each search.
+    /// Search the messages of a user or room, and print the newest matches with their IDs. Each search is logged.
     FindMessages {
-        /// Name or address of the user, or the whole address of the room.
+        /// Name or address of the user, or the full address of the room.
         owner: String,
-        /// For a user, the other party. For a room, the nick of the sender.
+        /// Filter by conversation partner (for a user) or by sender nickname (for a room).
         #[arg(long, value_name = "ADDRESS|NICK")]
         with: Option<String>,
-        /// Words that the message contains.
+        /// Show only messages that contain these words.
         #[arg(long, value_name = "WORDS")]
         text: Option<String>,
-        /// The latest time, such as 2026-03-01T12:00:00Z.
+        /// Show only messages up to this time, such as 2026-03-01T12:00:00Z.
         #[arg(long, value_name = "TIME")]
         until: Option<Timestamp>,
-        /// How many to show, at most 100 [default: 20].
+        /// Number of messages to show, up to 100 [default: 20].
         #[arg(long, value_name = "NUMBER")]
         limit: Option<u32>,
     },
     /// Delete one message from the archive of a user, or from the archive and the history of a room.
     DeleteMessage {
-        /// Name or address of the user, or the whole address of the room.
+        /// Name or address of the user, or the full address of the room.
         owner: String,
-        /// The id, as `xmpp abuse find-messages` shows it.
+        /// Message ID, as printed by `xmpp abuse find-messages`.
         id: String,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Show who has uploaded a file.
+    /// Show who uploaded a file.
     ShowFile {
         /// The URL of the file.
         url: String,
@@ -57,7 +57,7 @@ pub(super) enum AbuseCommand {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Delete the messages that wait for an offline user. Their senders get errors.
+    /// Delete the messages queued for an offline user. The senders receive errors.
     DeleteOffline {
         /// Name or address of the recipient.
         name: String,
@@ -69,12 +69,12 @@ pub(super) enum AbuseCommand {
     },
     /// List the rooms of one creator.
     ListRooms {
-        /// The creator, as `xmpp abuse top` names it.
+        /// Room creator, as printed by `xmpp abuse top`.
         creator: String,
     },
     /// Destroy all rooms of one creator, and erase their archives.
     DestroyRooms {
-        /// The creator, as `xmpp abuse top` names it.
+        /// Room creator, as printed by `xmpp abuse top`.
         creator: String,
         #[command(flatten)]
         consent: Consent,
@@ -83,7 +83,7 @@ pub(super) enum AbuseCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct Consent {
-    /// Do not ask for confirmation at a terminal.
+    /// Skip the confirmation prompt.
     #[arg(long)]
     yes: bool,
 }
@@ -174,7 +174,7 @@ impl AbuseCommand {
                 let what = format!("the offline messages{sender} for {}", user.jid);
                 if consent.is_needed() && user.waiting > 0 {
                     confirm(&format!(
-                        "This permanently erases {what}, who has {} in all",
+                        "This permanently erases {what}, who has {} in total",
                         user.waiting
                     ))?;
                 }
@@ -192,7 +192,7 @@ impl AbuseCommand {
             }
             Self::DestroyRooms { creator, consent } => {
                 let erasure = Erasure {
-                    warning: format!("All rooms that {creator} has created are destroyed"),
+                    warning: format!("All rooms created by {creator} will be removed"),
                     targets: &[],
                     rooms: &rooms(
                         client,
@@ -221,7 +221,7 @@ impl AbuseCommand {
 pub(super) fn needs_upgrade(failure: Failure) -> Failure {
     match is_unknown(&failure) {
         true => Failure::refused(
-            "the node is of a release that cannot do this",
+            "the node's release does not support this command",
             "upgrade the cluster to release 0.4.0 or later",
         ),
         false => failure,

@@ -39,11 +39,12 @@ const PIECE_BYTES: usize = 64 * 1024;
 pub(super) struct BackupCommand {
     #[command(subcommand)]
     command: Option<Other>,
-    /// Where to write it: a file, which is replaced when the new backup is complete; a folder or s3://BUCKET/FOLDER, where
-    /// it gets a name with the time; `-` for standard output.
+    /// Destination: a file, a directory, s3://BUCKET/PREFIX, or `-` for standard output. In a directory or bucket, the
+    /// backup gets a timestamped name. An existing backup file is replaced only after the new backup is complete.
     #[arg(required = true)]
     place: Option<Place>,
-    /// Keep so many backups of this cluster in the folder or bucket, and remove older ones. The new one always stays.
+    /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted; the new one is
+    /// always kept.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
     #[command(flatten)]
@@ -56,25 +57,25 @@ pub(super) struct BackupCommand {
 enum Other {
     /// List the backups in a directory or S3 bucket, newest first.
     List(Source),
-    /// Show what a backup is. With its passphrase or key, also what it contains.
+    /// Show the metadata of a backup. With the passphrase or key, also summarize its contents.
     Show {
         #[command(flatten)]
         source: Source,
         #[command(flatten)]
         open: OpenWith,
     },
-    /// Write the domain CA of a backup into a folder, as domain-ca.crt and domain-ca.key.
+    /// Extract the domain CA from a backup as domain-ca.crt and domain-ca.key.
     Ca {
         #[command(flatten)]
         source: Source,
-        /// The folder. Existing files are never overwritten.
+        /// Output directory. Existing files are never overwritten.
         folder: PathBuf,
         #[command(flatten)]
         open: OpenWith,
     },
-    /// Make a key that opens backups, and print the public key for `--recipient`.
+    /// Generate a key pair for backup encryption, and print the public key for `--recipient`.
     Key {
-        /// New file for the private key. Keep it where the cluster's disks cannot be lost with it.
+        /// File to create for the private key. Store it separately from the cluster's disks.
         file: PathBuf,
     },
 }
@@ -121,7 +122,7 @@ impl BackupCommand {
                 }
                 written
             }
-            (None, None) => Err(Failure::Usage("a backup needs a PLACE".to_owned())),
+            (None, None) => Err(Failure::Usage("the PLACE argument is required".to_owned())),
         }
     }
 }
@@ -212,8 +213,8 @@ fn new_key(path: &Path, output: Output) -> Result<Answer, Failure> {
 fn unusable(path: &Path, fault: &Fault) -> Failure {
     let fix = match fault {
         Fault::Newer => "install that release on this host",
-        Fault::Closed(_) => "the one that the backup was sealed with opens it",
-        _ => "take another backup: `xmpp backup show <file>` tells when each was made",
+        Fault::Closed(_) => "use the passphrase or key that the backup was encrypted with",
+        _ => "use another backup; `xmpp backup show <file>` prints the creation time of a backup",
     };
     Failure::refused(format!("{}: {fault}", path.display()), fix)
 }

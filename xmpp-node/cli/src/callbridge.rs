@@ -29,19 +29,19 @@ pub(super) enum CallbridgeCommand {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// File with its secret, `-` for standard input [default: a new secret].
+        /// File with the bridge's secret, or `-` for standard input [default: generate a secret].
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
-        /// Allow up to 16 connections at once.
+        /// Allow up to 16 concurrent connections.
         #[arg(long)]
         shared: bool,
     },
-    /// Add a bridge that already has a secret, from another node or another server.
+    /// Add a bridge with an existing secret from another node or server.
     AddSecret {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// File with its secret, `-` for standard input [default: a prompt, or standard input].
+        /// File with the bridge's secret, or `-` for standard input [default: a prompt, or standard input].
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
     },
@@ -62,22 +62,22 @@ pub(super) enum CallbridgeCommand {
     },
     /// Change the limits of a bridge, or allow multiple connections. Omitted options keep their values.
     Set(Set),
-    /// Give a bridge a new secret and print it. The old one stays valid until `retire`.
+    /// Set and print a new secret for a bridge. The old secret remains valid until you run `retire`.
     Rotate {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// File with the new secret, `-` for standard input [default: a new secret].
+        /// File with the new secret, or `-` for standard input [default: generate a secret].
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
     },
-    /// Refuse the old secret of a bridge after `rotate`.
+    /// Revoke the old secret of a bridge after `rotate`.
     Retire {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
     },
-    /// Change the limits of one bridge. Limits that are not named stay; without any option, all are removed.
+    /// Change the limits of a bridge. Omitted limits keep their values. Without options, all limits are removed.
     #[command(hide = true)]
     Limit {
         /// Name of the bridge.
@@ -86,13 +86,13 @@ pub(super) enum CallbridgeCommand {
         #[command(flatten)]
         limits: LimitOptions,
     },
-    /// Allow up to 16 connections of a bridge at once, or with --off only one.
+    /// Allow up to 16 concurrent connections for a bridge.
     #[command(hide = true)]
     Share {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// Allow only one connection. The others but the oldest are closed.
+        /// Allow only one connection, and close all but the oldest.
         #[arg(long)]
         off: bool,
     },
@@ -152,10 +152,10 @@ impl CallbridgeCommand {
                 let [old, _] = bridge.secrets.as_slice() else {
                     return Err(Failure::refused(
                         format!("{name} has no old secret"),
-                        format!("xmpp callbridge rotate {name} gives it a new one first"),
+                        format!("first create a new secret with `xmpp callbridge rotate {name}`"),
                     ));
                 };
-                let text = format!("the old secret of {name} is refused from now on");
+                let text = format!("revoked the old secret of {name}");
                 let generation = old.generation;
                 done(
                     client,
@@ -170,8 +170,8 @@ impl CallbridgeCommand {
             Self::Limit { name, limits } => {
                 let limits = limits_after(client, &name, limits.read()).await?;
                 let text = match limits.is_empty() {
-                    true => format!("{name} has no bounds of its own"),
-                    false => format!("{name} has these bounds: {}", bounds(&limits)),
+                    true => format!("{name} has no individual limits"),
+                    false => format!("{name} has these limits: {}", bounds(&limits)),
                 };
                 done(
                     client,
@@ -183,8 +183,8 @@ impl CallbridgeCommand {
             }
             Self::Share { name, off } => {
                 let text = match off {
-                    false => format!("several connections may serve {name}, up to 16"),
-                    true => format!("one connection may serve {name}"),
+                    false => format!("{name} can have up to 16 concurrent connections"),
+                    true => format!("{name} is limited to one connection"),
                 };
                 let shared = !off;
                 done(
@@ -196,7 +196,7 @@ impl CallbridgeCommand {
                 .await
             }
             Self::Remove { name } => {
-                let text = format!("{name} is refused from now on");
+                let text = format!("removed {name}");
                 done(client, output, &Request::RemoveBridge { name }, &text).await
             }
         }
@@ -209,8 +209,8 @@ impl CallbridgeCommand {
         let mut kept = BridgeFile::read(home)?;
         match self {
             Self::Add { shared: true, .. } => Err(Failure::refused(
-                "the node belongs to no cluster yet, which is what shares a bridge",
-                "add it without --shared, and `xmpp callbridge share` it once the node does",
+                "--shared requires a cluster, and the node is not in a cluster yet",
+                "add the bridge without --shared, and run `xmpp callbridge set <name> --shared` once the node is in a cluster",
             )),
             Self::Add {
                 name, secret_file, ..
@@ -218,8 +218,8 @@ impl CallbridgeCommand {
                 let domain = bridge_file::domain(home)?;
                 if kept.has(&name) {
                     return Err(Failure::refused(
-                        format!("there is a bridge {name} already"),
-                        "xmpp callbridge list --reveal shows its secret",
+                        format!("bridge {name} already exists"),
+                        "run `xmpp callbridge list --reveal` to see its secret",
                     ));
                 }
                 let secret = match secret_file {
@@ -250,7 +250,7 @@ impl CallbridgeCommand {
                 }
                 kept.save(home)?;
                 Answer::of(output, &Response::Done {}, || {
-                    format!("Success: {name} is refused from now on\n")
+                    format!("Success: removed {name}\n")
                 })
             }
             Self::Show { name, reveal } => show(
@@ -263,8 +263,8 @@ impl CallbridgeCommand {
             | Self::Retire { .. }
             | Self::Limit { .. }
             | Self::Share { .. } => Err(Failure::refused(
-                "the node belongs to no cluster yet, so nobody uses the bridge",
-                "do this once it does, or remove the bridge and add it anew",
+                "this command requires a cluster, and the node is not in a cluster yet",
+                "initialize or join a cluster first, or remove the bridge and add it again",
             )),
         }
     }
@@ -276,8 +276,8 @@ fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
         return readings(file.unwrap_or_else(|| Path::new("-")));
     }
     let typed = prompt::secret(None, QUESTION)?;
-    prompt::readings_of("what was typed", typed.expose().as_bytes())
-        .map_err(|fault| Failure::Usage(format!("what was typed {fault}")))
+    prompt::readings_of("the input", typed.expose().as_bytes())
+        .map_err(|fault| Failure::Usage(format!("the input {fault}")))
 }
 
 /// Adds a bridge, with a random secret if none is given. A bridge that is there already may have the secret in either
@@ -326,7 +326,7 @@ fn show(name: &str, bridges: &[Bridge], output: Output) -> Result<Answer, Failur
 fn unknown(name: &str, bridges: &[Bridge]) -> Failure {
     let known = bridges.iter().map(|bridge| &*bridge.name);
     let fix = instead(name, known, "xmpp callbridge list");
-    Failure::refused(format!("no bridge is named {name}"), fix)
+    Failure::refused(format!("bridge {name} does not exist"), fix)
 }
 
 async fn one(client: &AdminClient, output: Output, request: &Request) -> Result<Answer, Failure> {
@@ -336,7 +336,7 @@ async fn one(client: &AdminClient, output: Output, request: &Request) -> Result<
 
 fn accepted(name: &str, response: &Response, output: Output) -> Result<Answer, Failure> {
     Answer::of(output, response, || {
-        format!("Success: {name} is accepted with this secret\n")
+        format!("Success: added {name} with the given secret\n")
     })
 }
 
@@ -393,6 +393,8 @@ const MASK: &str = "********";
 
 #[cfg(test)]
 mod tests {
+    use xmpp_node_api::admin::BridgeLimits;
+
     use proptest::prelude::*;
     use xmpp_node_api::admin::BridgeSecret;
     use zeroize::Zeroizing;

@@ -24,17 +24,20 @@ use super::{Answer, Failure, Output, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
-    /// Switch chat on in the whole cluster: at first all services, after `disable` those that were on. It changes only what it names.
+    /// Enable chat for the whole cluster.
+    ///
+    /// The first run enables all services. After `disable`, the previously enabled services are restored. Omitted
+    /// options keep their current values.
     Enable(Box<Options>),
-    /// Show which services are on, and what chat still lacks.
+    /// Show the enabled services and any missing configuration.
     Show,
     /// Change the chat settings while chat is enabled. Omitted options keep their values.
     Set(Box<Options>),
-    /// Switch all services for chat off. Their settings and what is stored stay.
+    /// Disable all chat services. Settings and stored data are kept.
     Disable,
-    /// Open the port for files and browsers, in the configuration of this node. Run it on every member.
+    /// Configure this node's HTTPS port for file uploads and browsers. Run this command on every member.
     Listen {
-        /// The port, at the address where clients connect [default: the present one, at first 5443].
+        /// Port number on the client listen address [default: the current port, or 5443].
         #[arg(value_parser = clap::value_parser!(u16).range(1..))]
         port: Option<u16>,
     },
@@ -85,11 +88,11 @@ impl ChatCommand {
                     in_scripts: InScripts::Proceeds,
                 };
                 erasure.confirm(&client, yes || is_invalid).await?;
-                (wanted, "Success: the cluster has these services\n")
+                (wanted, "Success: updated the chat services\n")
             }
             None => (
                 options::all_off(&before),
-                "Success: chat is off; what is stored stays, and so do the settings\n",
+                "Success: disabled chat; settings and stored data are kept\n",
             ),
         };
         client.call(&Request::SetChat(Box::new(wanted))).await?;
@@ -102,12 +105,12 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
     let needed = Level::V0_3.0;
     match status.level.as_ref().filter(|it| it.supported >= needed) {
         _ if status.cluster_id.is_none() => Err(Failure::refused(
-            format!("{} belongs to no cluster yet", status.name),
-            "xmpp cluster initialize, or xmpp cluster join <host>",
+            format!("{} is not in a cluster yet", status.name),
+            "run `xmpp cluster initialize` or `xmpp cluster join <host>`",
         )),
         None => Err(Failure::refused(
             format!(
-                "{what} needs release 0.3.0, and {} runs {}",
+                "{what} requires release 0.3.0, but {} runs {}",
                 status.name, status.version
             ),
             "upgrade all members, then run `xmpp cluster level raise`",
@@ -115,14 +118,12 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
         Some(level) if level.current >= needed => Ok(()),
         Some(level) => Err(Failure::refused(
             format!(
-                "{what} needs level {needed} of the cluster, which has level {}",
+                "{what} needs level {needed}, but the cluster has level {}",
                 level.current
             ),
             match level.blocked_by.is_empty() {
-                true => {
-                    "run `xmpp cluster level raise`; no member can go back to an older release then"
-                        .to_owned()
-                }
+                true => "run `xmpp cluster level raise`; members cannot be downgraded afterwards"
+                    .to_owned(),
                 false => format!(
                     "upgrade all members ({}), then run `xmpp cluster level raise`",
                     level.blocked_by.join("; ")
@@ -186,8 +187,8 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
 fn listen(home: &Home, port: Option<u16>, output: Output) -> Result<Answer, Failure> {
     let unset = || {
         Failure::refused(
-            "no port for clients is set",
-            "xmpp domain <domain>, then xmpp listen <interface>",
+            "no client port is configured",
+            "run `xmpp domain <domain>`, then `xmpp listen <interface>`",
         )
     };
     let mut file = NodeFile::open(home)?.ok_or_else(unset)?;
@@ -204,7 +205,7 @@ fn listen(home: &Home, port: Option<u16>, output: Output) -> Result<Answer, Fail
     Answer::of(output, &json!({ "websocket_listen": address }), || {
         success(
             home,
-            &format!("files and browsers use {address}; every member needs this port"),
+            &format!("the HTTPS port is {address}; configure it on every member"),
         )
     })
 }

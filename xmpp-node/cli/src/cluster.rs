@@ -30,65 +30,66 @@ const LOOK: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ClusterCommand {
-    /// Show the state of the cluster, or what this node knows of it if the quorum is lost.
+    /// Show the state and members of the cluster. Without a quorum, show this node's last known state.
     #[command(visible_aliases = ["show", "list"])]
     Status,
-    /// Print the DNS records that lead clients, bridges and browsers to all members.
+    /// Print the DNS records that clients, bridges and browsers need to find the members.
     Dns,
-    /// Make the disabled node wait for `cluster initialize` or `cluster join` when it starts.
+    /// Enable clustering on a stopped node. When started, the node waits for `cluster initialize` or `cluster join`.
     Enable,
-    /// Make the disabled node a cluster of its own when it starts, without resilience.
+    /// Disable clustering on a stopped node. When started, the node runs standalone, without resilience.
     Disable,
-    /// Trust other nodes by the certificates in a PEM file.
+    /// Set the certificate bundle used to authenticate other nodes.
     Trust {
-        /// File with the certificate of each node.
+        /// PEM file with the certificates of all nodes.
         bundle: PathBuf,
     },
-    /// Begin a new cluster with this empty node. A disabled node does it at its next start.
+    /// Create a cluster with this empty node as its first member. On a stopped node, this takes effect at the next
+    /// start.
     Initialize {
-        /// Id of the new cluster [default: a random id].
+        /// ID of the new cluster [default: a random ID].
         #[arg(long)]
         id: Option<String>,
     },
-    /// Make this empty node join a cluster.
+    /// Join this empty node to a cluster.
     Join {
         /// Address of a member of the cluster.
         #[arg(value_name = "HOST[:PORT]", value_parser = peer_address)]
         address: HostPort,
-        /// Join even if the users, rooms and waiting stanzas of this node are lost.
+        /// Join even if that deletes this node's users, rooms and queued stanzas.
         #[arg(long)]
         discard: bool,
     },
-    /// Tell this node where other members are now, after all of them have moved.
+    /// Reconnect this node to the other members after all their addresses have changed.
     Reach {
-        /// Address of a member; one may be enough, since members tell each other.
+        /// New address of a member. One can be enough, because members exchange their addresses.
         #[arg(value_name = "HOST[:PORT]", value_parser = peer_address, required = true)]
         addresses: Vec<HostPort>,
     },
-    /// Go on with this member alone, after a majority was lost for good.
+    /// Rebuild the cluster from this member after a majority of the members is permanently lost.
     Recover {
-        /// Do not ask for confirmation.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
-        /// Go on with this member even if another one knows more, which is lost then.
+        /// Recover from this member even if another member has newer data. The newer data is lost.
         #[arg(long)]
         discard: bool,
     },
-    /// Continue without a step of the log that has halted the cluster.
+    /// Skip a step in the replicated log that has halted the cluster.
     Skip(skip::SkipArguments),
     /// Remove a node from the cluster.
     Remove {
         /// Name of the node [default: this node].
         name: Option<String>,
     },
-    /// Show the level of the cluster and the releases of its members, or raise the level.
+    /// Show or raise the cluster's feature level, and show the release of each member.
     Level {
         #[command(subcommand)]
         command: Option<LevelCommand>,
     },
-    /// Show or change the limits of queues, and the budgets of what modules store.
+    /// Show or change the queue limits and the storage budgets of modules.
     Limits(settings::LimitArguments),
-    /// Show or change the addresses at which users reach those who run the service.
+    /// Show or change the contact addresses that the server publishes to users.
     Contacts(settings::ContactArguments),
     /// Transfer leadership to another node.
     TransferLeader {
@@ -150,7 +151,7 @@ impl ClusterCommand {
                 None => join::through(client, address, Vec::new(), output).await,
             },
             Self::Reach { addresses } => {
-                let text = "the members have met, and tell the others";
+                let text = "the members have reconnected and will share their new addresses with the others";
                 done(client, output, &Request::Reach { addresses }, text).await
             }
             Self::Recover { yes, discard } => recover::recover(client, yes, discard, output).await,
@@ -160,7 +161,7 @@ impl ClusterCommand {
                     Some(name) => (false, name),
                     None => (true, client.status().await?.name),
                 };
-                let text = format!("{name} is out of the cluster");
+                let text = format!("removed {name} from the cluster");
                 let member = Member::Name(name);
                 let answer = done(client, output, &Request::RemoveMember { member }, &text).await?;
                 if itself {
@@ -180,7 +181,7 @@ impl ClusterCommand {
                     client,
                     output,
                     &Request::TransferLeader { to },
-                    "another node leads",
+                    "transferred leadership to another node",
                 )
                 .await
             }
@@ -202,7 +203,7 @@ async fn noticed(client: &AdminClient) {
     };
     let _ = timeout(
         NOTICE,
-        told("waiting until it has forgotten the cluster", work),
+        told("waiting for the node to leave the cluster", work),
     )
     .await;
 }
@@ -213,8 +214,8 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
     if file.clustered != on {
         if process::holder(home)?.is_some() {
             return Err(Failure::refused(
-                "the node is enabled, and would not notice",
-                "xmpp disable, then again",
+                "this setting cannot be changed while the node is running",
+                "run `xmpp disable`, then try again",
             ));
         }
         let cluster = home.cluster_id();
@@ -222,7 +223,7 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
         {
             return Err(Failure::refused(
                 format!("the node is a member of cluster {cluster}"),
-                "xmpp rescue <file> saves its stanzas, then xmpp cluster remove takes it out while it is enabled; xmpp reset makes it a new node",
+                "save the queued stanzas with `xmpp rescue <file>`, then run `xmpp cluster remove` while the node is running, or erase the node with `xmpp reset`",
             ));
         }
         file.clustered = on;
@@ -231,11 +232,11 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
     }
     let text = match (on, home.cluster_id()) {
         (true, None) => {
-            "the cluster is enabled; next: xmpp cluster initialize on the first node, xmpp enable and xmpp cluster join <address> on the others"
+            "clustering is enabled; next, run `xmpp cluster initialize` on the first node, and `xmpp enable` and `xmpp cluster join <address>` on the others"
         }
-        (true, Some(_)) => "the cluster is enabled",
+        (true, Some(_)) => "clustering is enabled",
         (false, _) => {
-            "the cluster is disabled: with xmpp enable the node is alone, without resilience"
+            "clustering is disabled; `xmpp enable` starts the node standalone, without resilience"
         }
     };
     Answer::of(output, &file, || format!("Success: {text}\n"))
@@ -253,16 +254,16 @@ async fn initialize(
         (None, wanted) => wanted.map_or_else(random_id, Ok)?,
         (Some(cluster), _) if file.alone.as_ref() != Some(&cluster) => {
             return Err(Failure::refused(
-                format!("the node is a member of cluster {cluster} already"),
-                "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
+                format!("the node is already a member of cluster {cluster}"),
+                "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
             ));
         }
         (Some(cluster), Some(wanted)) if wanted != cluster => {
             return Err(Failure::refused(
                 format!(
-                    "the node was alone until now, as cluster {cluster}, and a cluster keeps its id"
+                    "the node has run standalone as cluster {cluster}, and a cluster ID cannot be changed"
                 ),
-                "without --id it goes on with what it has; xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
+                "omit --id to keep the node's data; to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
             ));
         }
         (Some(cluster), _) => cluster,
@@ -277,12 +278,12 @@ async fn initialize(
         file.initialize = Some(id);
         file.save(home)?;
         return Answer::of(output, &file, || {
-            "Success: the cluster begins with this node at the next xmpp enable\n".to_owned()
+            "Success: the cluster will be initialized when you run `xmpp enable`\n".to_owned()
         });
     }
     let given = enable::found(home, &mut file, id.clone(), client).await?;
     Answer::of(output, &file, || {
-        format!("Success: cluster {id} is initialized, with {given} bridge(s) that were kept\n")
+        format!("Success: cluster {id} is initialized, with {given} previously added bridge(s)\n")
     })
 }
 
@@ -293,7 +294,7 @@ pub(super) fn peer_address(text: &str) -> Result<HostPort, String> {
 pub(super) fn random_id() -> Result<String, Failure> {
     let mut bytes = [0; 8];
     let filled = SystemRandom::new().fill(&mut bytes);
-    filled.map_err(|_| Failure::Local("the system gives no random numbers".to_owned()))?;
+    filled.map_err(|_| Failure::Local("the system's random number generator failed".to_owned()))?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 

@@ -49,7 +49,7 @@ impl Erasure<'_> {
                 None => "No stored data is erased".to_owned(),
             },
             Err(failure) if is_unknown(&failure) => {
-                "This cannot be undone, and a node older than 0.4.0 cannot say how much is erased"
+                "This cannot be undone. Nodes older than 0.4.0 cannot report how much data will be erased"
                     .to_owned()
             }
             Err(failure) => return Err(failure),

@@ -28,11 +28,12 @@ const PERIOD: Duration = Duration::from_secs(5);
 pub(super) enum DataCommand {
     /// Import users and rooms with their passwords, contacts, keys and archives.
     ///
-    /// It reads and checks the whole source before it changes anything. It can be repeated, and then adds nothing twice.
+    /// The whole source is validated before anything is changed. Repeating an import creates no duplicates.
     ///
-    /// Exit codes: 0 all is taken; 1 something is left out, or a dry run names steps; 2 nothing was changed; 3 it was interrupted.
+    /// Exit codes: 0 everything was imported; 1 some data was skipped, or a dry run lists required steps; 2 nothing was
+    /// changed; 3 the import was interrupted.
     Import(ImportArguments),
-    /// Export users and rooms as XEP-0227, with the keys of their passwords.
+    /// Export users and rooms in XEP-0227 format, including password hashes.
     Export(ExportArguments),
 }
 
@@ -100,5 +101,5 @@ async fn with_progress<T>(
 }
 
 fn unexpected() -> Failure {
-    Failure::Local("the node has answered another request".to_owned())
+    Failure::Local("the node sent an unexpected response".to_owned())
 }

@@ -28,33 +28,31 @@ use xmpp_node::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
 /// be reached.
 #[derive(Debug, Args)]
 pub(super) struct DoctorCommand {
-    /// The XMPP domain [default: that of the node]. It is enough to check a deployment from another machine.
+    /// XMPP domain to check [default: the node's domain]. No other option is required for a check from another machine.
     #[arg(long, value_name = "DOMAIN", value_parser = domain)]
     domain: Option<String>,
-    /// Owner name of the bridges' SRV records, as `--srv` of callbridge [default: `_xmpp-component._tcp.` and the
-    /// domain].
+    /// DNS name of the SRV records for bridges, as in `callbridge --srv` [default: `_xmpp-component._tcp.DOMAIN`].
     #[arg(long, value_name = "OWNER", value_parser = srv)]
     srv: Option<String>,
-    /// Configuration of a node. Its files are checked, its socket is asked, and its certificate is used to ask the
-    /// other members.
+    /// Configuration file of the node to check. The node's certificate is used to query the other members.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// DNS server to ask; give several to compare them [default: those of the system].
+    /// DNS server to query. Repeat the option to compare servers [default: the system's resolvers].
     #[arg(long, value_name = "IP[:PORT]", value_parser = dns_server)]
     dns: Vec<SocketAddr>,
-    /// PEM file with the CAs that bridges and clients trust. Without it no certificate is checked against a CA.
+    /// PEM file with the CAs that bridges and clients trust. If omitted, certificates are not verified against a CA.
     #[arg(long, value_name = "FILE")]
     trust: Option<PathBuf>,
-    /// Admin port of another node; may be given several times. Needs --certificate, --key and --ca, or --config.
+    /// Admin port of another node. Can be repeated. Requires --certificate, --key and --ca, or --config.
     #[arg(long, value_name = "HOST[:PORT]", value_parser = member)]
     member: Vec<HostPort>,
-    /// Try the handshake of this bridge, without disturbing its present connection. Needs --secret-file and --trust.
+    /// Test the handshake of this bridge without disturbing its current connection. Requires --secret-file and --trust.
     #[arg(long, value_name = "NAME", requires_all = ["secret_file", "trust"], value_parser = bridge)]
     bridge: Option<String>,
-    /// File with the bridge's secret, `-` for standard input.
+    /// File with the bridge's secret, or `-` for standard input.
     #[arg(long, value_name = "FILE", requires = "bridge")]
     secret_file: Option<PathBuf>,
-    /// Server that the bridge connects to; may be given several times [default: found by DNS].
+    /// Server that the bridge connects to. Can be repeated [default: DNS discovery].
     #[arg(long, value_name = "HOST[:PORT]", requires = "bridge", value_parser = server)]
     server: Vec<HostPort>,
 }
@@ -128,7 +126,8 @@ impl DoctorCommand {
             _ => Some(target.endpoint()?),
         };
         if !scope.members.is_empty() && scope.identity.is_none() {
-            let reason = "--member needs --certificate, --key and --ca, or a --config with them";
+            let reason =
+                "--member needs --certificate, --key and --ca, or a --config file that sets them";
             return Err(Failure::Usage(reason.to_owned()));
         }
         Ok(scope)
@@ -229,13 +228,13 @@ fn srv(text: &str) -> Result<String, String> {
             domain_fault(domain).map_or(Ok(()), |reason| Err(reason.to_owned()))?;
             Ok(text)
         }
-        _ => Err("the name of SRV records, such as _xmpp-component._tcp.example.test".to_owned()),
+        _ => Err("must be an SRV name, such as _xmpp-component._tcp.example.test".to_owned()),
     }
 }
 
 fn bridge(text: &str) -> Result<String, String> {
     if text.contains('.') {
-        return Err("the name of the bridge alone, without the domain".to_owned());
+        return Err("must be the bridge name without the domain".to_owned());
     }
     domain(text)
 }
@@ -244,7 +243,7 @@ fn dns_server(text: &str) -> Result<SocketAddr, String> {
     let ip = || text.parse::<IpAddr>().map(|ip| SocketAddr::new(ip, 53));
     text.parse()
         .or_else(|_| ip())
-        .map_err(|_| "not an IP address, alone or with a port such as 192.0.2.1:53".to_owned())
+        .map_err(|_| "must be an IP address with an optional port, such as 192.0.2.1:53".to_owned())
 }
 
 fn member(text: &str) -> Result<HostPort, String> {

@@ -30,10 +30,10 @@ use super::{Answer, Failure, Output, done, managed, odd, prompt, typed_name};
     override_usage = "xmpp domain [OPTIONS] <DOMAIN>\n       xmpp domain [OPTIONS] <COMMAND>"
 )]
 pub(super) struct DomainCommand {
-    /// The first domain, which is that of bridges, and of users who are named without one.
+    /// First domain of a new node. It is the domain of bridges and the default domain of users.
     #[arg(required = true, value_parser = typed_name)]
     domain: Option<String>,
-    /// Name of this node, unique in the cluster [default: its present name, or that of the host].
+    /// Name of this node, unique in the cluster [default: the current name, or the host name].
     #[arg(long, value_parser = typed_name)]
     name: Option<String>,
     #[command(subcommand)]
@@ -42,7 +42,7 @@ pub(super) struct DomainCommand {
 
 #[derive(Debug, Subcommand)]
 enum Further {
-    /// List the domains of users in the running cluster.
+    /// List the user domains of the running cluster.
     List,
     /// Show the login methods and settings of a domain.
     Show {
@@ -50,19 +50,20 @@ enum Further {
         #[arg(value_parser = typed_name)]
         domain: Option<String>,
     },
-    /// Add a domain of users to the running cluster.
+    /// Add a user domain to the running cluster.
     Add(Box<Change>),
-    /// Change a domain. What is not named stays.
+    /// Change a domain. Omitted options keep their values.
     Set(Box<Change>),
-    /// Remove a domain, and end the sessions there. The first domain gets the settings of the nodes' files back.
+    /// Remove a domain and end its sessions. The first domain is instead reset to the settings in the configuration
+    /// files.
     Remove {
-        /// The domain.
+        /// Domain name.
         #[arg(value_parser = typed_name)]
         domain: String,
-        /// Remove its users too, with their contacts, archives and files [default: refuse if it has any].
+        /// Also remove the domain's users with their contacts, archives and files [default: fail if users exist].
         #[arg(long)]
         users: bool,
-        /// Do not ask for confirmation.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -70,35 +71,36 @@ enum Further {
 
 #[derive(Debug, Args)]
 struct Change {
-    /// The domain.
+    /// Domain name.
     #[arg(value_parser = typed_name)]
     domain: String,
-    /// Let its users log in with their passwords [new domain: true, unless another way is named].
+    /// Allow password login [default: true, unless another login method is specified].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     passwords: Option<bool>,
-    /// Let anybody log in without password and token.
+    /// Allow anonymous login, without a password or token.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     anonymous: Option<bool>,
-    /// Resources that a user may have at once, or 0 for `clients.resources` of the nodes.
+    /// Maximum number of concurrent sessions per user, or 0 to use the nodes' `clients.resources` setting.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=1000))]
     resources: Option<u32>,
-    /// PEM file with the certificate that its clients are shown, followed by intermediates.
+    /// PEM file with the domain's server certificate, followed by any intermediates.
     // `--certificate` and `--key` are for the admin port.
     #[arg(long, value_name = "FILE", requires = "key_file")]
     certificate_file: Option<PathBuf>,
-    /// PEM file with the private key of that certificate.
+    /// PEM file with the private key for --certificate-file.
     #[arg(long, value_name = "FILE", requires = "certificate_file")]
     key_file: Option<PathBuf>,
-    /// Show its clients the certificate of the node.
+    /// Remove the domain's certificate, and use the node's certificate instead.
     #[arg(long, conflicts_with = "certificate_file")]
     no_certificate: bool,
-    /// Accept no tokens.
+    /// Disable token login.
     #[arg(long, conflicts_with = "TokenOptions")]
     no_tokens: bool,
-    /// Ask no directory any more. Its users stay.
+    /// Disable directory login. Existing users are kept.
     #[arg(long, conflicts_with_all = directory::GROUPS)]
     no_directory: bool,
-    /// Reset the settings of tokens, or of the directory, that the options do not name. It concerns only a kind of which an option is named.
+    /// Replace the token or directory settings instead of merging them. Applies only if you pass a token or directory
+    /// option.
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -116,7 +118,7 @@ impl DomainCommand {
                 FirstDomain { domain, name }.execute(&target.home()?, output)
             }
             _ => Err(Failure::Usage(
-                "the domain comes after list, add, set or remove, and these take no --name"
+                "put the domain after the subcommand; --name cannot be used with a subcommand"
                     .to_owned(),
             )),
         }
@@ -129,7 +131,7 @@ impl Further {
         let known = |name: &str| {
             all.iter().find(|it| it.name == name).ok_or_else(|| {
                 let fix = instead(name, all.iter().map(|it| &*it.name), "xmpp domain list");
-                Failure::refused(format!("no domain is named {name}"), fix)
+                Failure::refused(format!("domain {name} does not exist"), fix)
             })
         };
         let (request, text) = match self {
@@ -142,20 +144,20 @@ impl Further {
             Self::Add(change) if known(&change.domain).is_ok() => {
                 let name = &change.domain;
                 return Err(Failure::refused(
-                    format!("the domain {name} exists"),
-                    format!("`xmpp domain set {name}` changes it"),
+                    format!("domain {name} already exists"),
+                    format!("change it with `xmpp domain set {name}`"),
                 ));
             }
             Self::Add(change) => change.checked(client, None).await?,
             Self::Set(change) => change.checked(client, Some(known(&change.domain)?)).await?,
             Self::Remove { domain, users, yes } => {
                 let text = match known(&domain)?.first {
-                    true => format!("{domain} has the settings of the nodes' files"),
-                    false => format!("the domain {domain} is removed"),
+                    true => format!("reset {domain} to the settings in the configuration files"),
+                    false => format!("removed domain {domain}"),
                 };
                 if known(&domain)?.first {
                     let warning = format!(
-                        "{domain} loses the settings that the cluster has for it. Its users stay"
+                        "The cluster-wide settings of {domain} will be removed. Its users are kept"
                     );
                     match users && !yes {
                         true => prompt::confirmed(&warning, "remove", "--yes")?,
@@ -167,7 +169,7 @@ impl Further {
                 } else if users {
                     let erasure = Erasure {
                         warning: format!(
-                            "All users of {domain} are removed, with their contacts, keys and history"
+                            "All users of {domain} will be removed, with their contacts, keys and history"
                         ),
                         targets: &[ErasureTarget::Domain {
                             name: domain.clone(),
@@ -206,7 +208,8 @@ impl Change {
             false => Some(Settings::default()),
         };
         if current.is_none() {
-            let warning = "A node older than 0.4.0 resets the settings of tokens or of the directory that are not named";
+            let warning =
+                "Nodes older than 0.4.0 reset all token or directory settings that you omit";
             confirm::reset_of_settings(warning, false)?;
         }
         let (request, text) = self.request(before, &current.unwrap_or_default())?;
@@ -249,7 +252,7 @@ impl Change {
                 && before.directory.is_none()
             {
                 return Err(Failure::Usage(
-                    "users whom the directory refuses, also imported ones who have left, would keep their passwords: add --passwords=false, or --passwords to keep them for bots"
+                    "users rejected by the directory, including imported users who have left, would keep their passwords: add --passwords=false to disable password login, or --passwords to keep it for bots"
                         .to_owned(),
                 ));
             }
@@ -259,8 +262,7 @@ impl Change {
                 && (self.passwords, self.anonymous, self.resources) == (None, None, None)
             {
                 return Err(Failure::Usage(
-                    "nothing to change is named: `xmpp domain set --help` lists the options"
-                        .to_owned(),
+                    "no change was specified; see `xmpp domain set --help`".to_owned(),
                 ));
             }
             let stays_with_file =
@@ -268,12 +270,12 @@ impl Change {
             let is_from_file = before.anonymous_from_file || !before.replicated;
             if keeps_tokens && before.tokens.is_some() && is_from_file && !stays_with_file {
                 let message = format!(
-                    "the tokens of {} are set in the nodes' files, which would no longer count",
+                    "this change would override the token settings for {} in the configuration files",
                     before.name
                 );
                 return Err(Failure::refused(
                     message,
-                    "name their keys and rules in this command too, or give --no-tokens",
+                    "add the token options to this command, or pass --no-tokens",
                 ));
             }
             keep.extend((keeps_tokens && before.tokens.is_some()).then_some(DomainPart::Tokens));
@@ -316,7 +318,7 @@ impl Change {
             .map(Directory::described)
             .or_else(|| kept_directory.map(|it| it.place.clone()));
         let text = format!(
-            "{} admits {}",
+            "{} accepts {}",
             domain.name,
             ways(directory, domain.passwords, anonymous, tokens)
         );

@@ -99,7 +99,10 @@ pub(super) fn check(home: &Home) -> Result<(), Failure> {
     let _ = authorities::renew_before_start(&home.path(node_file::NAME));
     let settings = Settings::load(&home.path(node_file::NAME));
     settings.map(drop).map_err(|error| {
-        Failure::refused(error.to_string(), "mend what is named, then xmpp enable")
+        Failure::refused(
+            error.to_string(),
+            "correct the problem, then run `xmpp enable`",
+        )
     })
 }
 
@@ -134,7 +137,10 @@ async fn begin(
     let given = match (file.initialize.clone(), &cluster) {
         (Some(id), _) => found(home, &mut file, id, client).await?,
         (None, None) if file.clustered => {
-            return Ok("it belongs to no cluster yet: xmpp cluster join <address>".to_owned());
+            return Ok(
+                "the node is not in a cluster yet; next, run `xmpp cluster join <address>`"
+                    .to_owned(),
+            );
         }
         (None, None) => {
             let id = cluster::random_id()?;
@@ -147,7 +153,7 @@ async fn begin(
             BridgeFile::read(home)?.hand_over(home, client).await?
         }
         (None, Some(cluster)) if !votes(client).await => {
-            return Ok(format!("it goes on joining cluster {cluster}"));
+            return Ok(format!("the node is still joining cluster {cluster}"));
         }
         (None, Some(_)) => {
             // The node has joined, perhaps after `cluster join` was interrupted. So it has the bridges of the cluster.
@@ -159,12 +165,12 @@ async fn begin(
     let cluster = client.status().await?.cluster_id;
     let bridges = match given {
         0 => String::new(),
-        given => format!(", with {given} bridge(s) that were kept"),
+        given => format!(", with {given} previously added bridge(s)"),
     };
     Ok(match file.alone.is_some() && file.alone == cluster {
-        true => format!("it is alone, without resilience{bridges}"),
+        true => format!("the node is standalone, without resilience{bridges}"),
         false => format!(
-            "it is a member of cluster {}{bridges}",
+            "the node is a member of cluster {}{bridges}",
             cluster.unwrap_or_default()
         ),
     })

@@ -10,17 +10,17 @@ use super::{Answer, Failure, Output, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ErasureCommand {
-    /// List what is out of service, and when its data will be erased.
+    /// List the pending erasures and when they are due.
     List,
     /// Erase the data now, without waiting for the end of the grace period.
     Now {
         #[command(flatten)]
         chosen: Chosen,
-        /// Do not ask for confirmation at a terminal.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
-    /// Put a target back into service with all its data. On Kubernetes, revert the edit of the manifest instead.
+    /// Cancel an erasure and restore the target with all its data. On Kubernetes, revert the manifest change instead.
     Cancel {
         #[command(flatten)]
         chosen: Chosen,
@@ -30,7 +30,7 @@ pub(super) enum ErasureCommand {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(super) struct Chosen {
-    /// Targets as `xmpp erasure list` shows them, such as `user/ann` or `archive/30`.
+    /// Targets as printed by `xmpp erasure list`, such as `user/ann` or `archive/30`.
     #[arg(value_name = "TARGET")]
     targets: Vec<ErasureTarget>,
     /// All pending erasures.

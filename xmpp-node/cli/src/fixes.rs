@@ -14,34 +14,34 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
         ErrorCode::UnknownUser => "`xmpp user list` shows the users",
         ErrorCode::UnknownDomain => "`xmpp domain list` and `xmpp room list` show the domains",
         ErrorCode::UnknownRoom => "`xmpp room list` shows the rooms",
-        ErrorCode::NotFound => "check the arguments; it may have been deleted already",
+        ErrorCode::NotFound => "check the arguments; the object may already have been deleted",
         ErrorCode::UnknownMember => "`xmpp cluster status -o wide` shows the members by name",
         ErrorCode::BridgeExists => {
-            "`xmpp callbridge rotate` gives it another secret, `xmpp callbridge remove` takes it away"
+            "change the secret with `xmpp callbridge rotate`, or remove the bridge with `xmpp callbridge remove`"
         }
-        ErrorCode::UserExists => "`xmpp user password` gives a new password",
+        ErrorCode::UserExists => "to change the password, run `xmpp user password`",
         ErrorCode::NotLeader => {
-            "try again in a moment; `xmpp cluster status` says who leads, or why nobody does"
+            "try again in a moment; `xmpp cluster status` shows the leader, or why there is none"
         }
         ErrorCode::NotInitialized => {
-            "`xmpp cluster initialize` begins a cluster with this node, `xmpp cluster join <address>` makes it a member of one"
+            "create a cluster with `xmpp cluster initialize`, or join one with `xmpp cluster join <address>`"
         }
         ErrorCode::AlreadyInitialized => {
-            "`xmpp rescue <file>` saves its stanzas, then `xmpp reset` makes it a new node"
+            "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`"
         }
         ErrorCode::Conflict | ErrorCode::Unavailable => {
-            "`xmpp cluster status` and `xmpp doctor` say what is in the way; then try again"
+            "find the cause with `xmpp cluster status` and `xmpp doctor`, then try again"
         }
         ErrorCode::Forbidden => {
-            "do it on the node's own host, or with a certificate of the role admin"
+            "run the command on the node's host, or use a certificate with the admin role"
         }
         ErrorCode::Timeout => {
-            "it may still take effect: when `xmpp status` is ready, check the result, and try again if needed"
+            "the request may still take effect: when `xmpp status` reports ready, check the result and retry if needed"
         }
         ErrorCode::Invalid | ErrorCode::UnknownRequest => {
-            "correct that and try again; --help after the command says what it takes"
+            "correct the input and try again; add --help to see the command's usage"
         }
-        ErrorCode::Internal => "mend what it names, and try again",
+        ErrorCode::Internal => "correct the problem and try again",
     }
 }
 
@@ -53,12 +53,14 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
             "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)"
         }
         Obstacle::Certificate => {
-            "use a certificate of the role `admin` from the cluster's internal CA (--certificate, --key)"
+            "use a certificate with the `admin` role from the cluster's internal CA (--certificate, --key)"
         }
         Obstacle::NodeCertificate => {
             "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host examines its certificate and clock"
         }
-        Obstacle::OtherPort => "this is no admin port: use the port in `admin.listen` of the node",
+        Obstacle::OtherPort => {
+            "this is not an admin port: use the port in the node's `admin.listen` setting"
+        }
     }
 }
 
@@ -66,10 +68,8 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
 pub(super) const fn for_file(kind: ErrorKind) -> Option<&'static str> {
     match kind {
         ErrorKind::PermissionDenied => Some("run the command as root, or as the owner of the file"),
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some("make room there, and try again"),
-        ErrorKind::ReadOnlyFilesystem => {
-            Some("name a directory that can be written, by --node DIR")
-        }
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some("free disk space and try again"),
+        ErrorKind::ReadOnlyFilesystem => Some("specify a writable directory with --node DIR"),
         _ => None,
     }
 }

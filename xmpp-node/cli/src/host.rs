@@ -26,16 +26,17 @@ use crate::{Failure, enable, typed_name};
 /// What a host may have other than is guessed.
 #[derive(Debug, Args)]
 struct Options {
-    /// Name of this node, unique in the cluster [default: that of the host].
+    /// Name of this node, unique in the cluster [default: the host name].
     #[arg(long, value_parser = typed_name)]
     name: Option<String>,
-    /// Interface or IP address at which the node listens [default: that of the default route; when joining, that which leads to the cluster].
+    /// Interface or IP address to listen on [default: the interface of the default route or, when joining, of the route
+    /// to the cluster].
     #[arg(long, value_name = "INTERFACE")]
     listen: Option<String>,
-    /// Address at which others reach this node, if it is not the one at which it listens.
+    /// Address that other hosts use to reach this node, if it differs from the listen address.
     #[arg(long, value_name = "HOST[:PORT]")]
     advertise: Option<String>,
-    /// Add this to the number of every port, so that several nodes can share an address.
+    /// Offset added to every port number, so that several nodes can share an address.
     #[arg(long, value_name = "NUMBER", default_value_t = 0, value_parser = clap::value_parser!(u16).range(..=ports::MAX_OFFSET))]
     port_offset: u16,
 }
@@ -90,7 +91,7 @@ impl<'a> Host<'a> {
             (None, Some(name)) => NodeFile::empty(home, name)?,
             (None, None) => NodeFile::open_or_new(home).map_err(|_| {
                 Failure::Usage(
-                    "the host's name cannot be the node's: give one by --name".to_owned(),
+                    "the host name is not a valid node name: specify one with --name".to_owned(),
                 )
             })?,
         };
@@ -107,7 +108,7 @@ impl<'a> Host<'a> {
         };
         if let Some(address) = address.filter(IpAddr::is_unspecified) {
             return Err(Failure::Usage(format!(
-                "--listen: {address} is no address that others reach; name an interface or its address"
+                "--listen: {address} is not reachable from other hosts; specify an interface or its address"
             )));
         }
         let advertise = options.advertise.map(|text| {
@@ -196,10 +197,10 @@ fn socket(file: &NodeFile, section: &str) -> Option<SocketAddr> {
 fn occupied(home: &Home) -> Failure {
     Failure::refused(
         format!(
-            "{} has a node already; nothing was changed",
+            "{} already contains a node; nothing was changed",
             home.dir().display()
         ),
-        "`xmpp` shows its settings, and `xmpp invite` invites further hosts; --node names another directory, and `xmpp reset` deletes this node",
+        "run `xmpp` to see the node's settings, `xmpp invite` to add hosts, or `xmpp reset` to delete the node; to use another directory, pass --node",
     )
 }
 
@@ -208,7 +209,7 @@ fn unfinished(failure: Failure) -> Failure {
     let mut error = failure.as_error();
     error.fix = error
         .fix
-        .map(|fix| format!("{fix}; then repeat this command, which goes on where it has stopped"));
+        .map(|fix| format!("{fix}; then repeat this command to resume"));
     Failure::Client(ClientError::Refused(error))
 }
 

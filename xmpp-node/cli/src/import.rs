@@ -16,10 +16,10 @@ use crate::migration::{self, Bridge, Deployment, Input, MAX_BYTES, Options, writ
 
 #[derive(Debug, Args)]
 pub(super) struct ImportCommand {
-    /// Files with pasted output of the former server, `-` for standard input [default: standard input].
+    /// Files with pasted output of the previous server, or `-` for standard input [default: standard input].
     #[arg(value_name = "FILE")]
     inputs: Vec<PathBuf>,
-    /// What to write.
+    /// Kind of output to generate.
     #[arg(long, value_enum, value_name = "KIND", default_value = "manifest")]
     to: Kind,
     /// Name of the XmppCluster.
@@ -28,7 +28,7 @@ pub(super) struct ImportCommand {
     /// The XMPP domain, if the output does not contain it.
     #[arg(long, value_name = "DOMAIN")]
     domain: Option<String>,
-    /// New name for a bridge; may be given several times.
+    /// New name for a bridge. Can be repeated.
     #[arg(long = "rename", value_name = "OLD=NEW", value_parser = renaming)]
     renamed: Vec<(String, String)>,
     /// New file for the result, readable only by its owner [default: standard output].
@@ -58,7 +58,7 @@ impl ImportCommand {
             let two = |bridge: &&Bridge| bridge.old_secret.is_some() && bridge.secret.is_some();
             let notes = found.bridges.iter().filter(two).map(|bridge| {
                 format!(
-                    "bridge {}: its old secret is not in the manifest, since a Secret holds one: see that the bridge has the new one",
+                    "bridge {}: the old secret is not in the manifest, because a Secret holds only one; make sure that the bridge uses the new secret",
                     bridge.name
                 )
             });
@@ -115,11 +115,9 @@ fn read(file: &Path, left: &mut u64) -> Result<Input, Failure> {
             .and_then(|opened| opened.take(*left + 1).read_to_end(&mut bytes)),
     };
     let size = read.map_err(|error| fault(format!("cannot be read: {error}")))? as u64;
-    *left = left.checked_sub(size).ok_or_else(|| {
-        fault(format!(
-            "all texts together are larger than {MAX_BYTES} bytes"
-        ))
-    })?;
+    *left = left
+        .checked_sub(size)
+        .ok_or_else(|| fault(format!("the total input is larger than {MAX_BYTES} bytes")))?;
     let text = decode(&bytes).map_err(|error| fault(error.to_string()))?;
     Ok(Input { name, text })
 }
@@ -137,7 +135,7 @@ fn tell(found: &Deployment) {
         .filter(|bridge| bridge.secret.is_some())
         .count();
     let mut lines = vec![format!(
-        "Understood: domain {}, {} bridges ({}), {secrets} secrets, {} servers",
+        "Found: domain {}, {} bridges ({}), {secrets} secrets, {} servers",
         found.domain,
         names.len(),
         names.join(", "),
@@ -158,7 +156,7 @@ fn cluster_name(text: &str) -> Result<String, String> {
     match name_fault(text) {
         None if text.len() <= 40 && !text.contains('.') => Ok(text.to_owned()),
         _ => Err(
-            "must be 1 to 40 of a-z, 0-9 and '-', beginning and ending with a letter or digit"
+            "must be 1 to 40 characters of a-z, 0-9 and '-', beginning and ending with a letter or digit"
                 .to_owned(),
         ),
     }

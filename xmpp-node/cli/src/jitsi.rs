@@ -20,29 +20,29 @@ use super::{Answer, Failure, Output, done, managed, odd, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum JitsiCommand {
-    /// Open the ports that Jitsi needs, in the configuration of this node. Run it on every member.
+    /// Configure this node's ports for Jitsi. Run this command on every member.
     Listen(proxy::Listen),
-    /// Make the domains, room services and accounts of Jitsi Meet, or change their settings.
+    /// Create or update the domains, room services and accounts for Jitsi Meet.
     #[command(visible_aliases = ["add", "set"])]
     Setup(Box<setup::Setup>),
-    /// Print the configuration of the HAProxy that runs beside Jitsi.
+    /// Print the HAProxy configuration that connects Jitsi to the cluster.
     Haproxy {
-        /// Address at which HAProxy listens [default: all, as in a container].
+        /// Address that HAProxy listens on [default: all addresses].
         #[arg(long, value_name = "ADDRESS")]
         bind: Option<IpAddr>,
     },
-    /// Show jicofo, the videobridges, and how many take part.
+    /// Show the status of jicofo and the videobridges, and the number of participants.
     #[command(visible_alias = "status")]
     Show,
-    /// List the conferences, or the participants of one.
+    /// List the conferences, or the participants of one conference.
     #[command(visible_alias = "conferences")]
     List {
-        /// The conference as in its URL, `room` or `tenant/room`, or its address.
+        /// Conference name from its URL (`room` or `tenant/room`), or its XMPP address.
         name: Option<String>,
     },
-    /// End all conferences, and remove what `setup` has made.
+    /// End all conferences, and remove the domains, room services and accounts created by `setup`.
     Remove {
-        /// Do not ask for confirmation.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -69,7 +69,7 @@ impl JitsiCommand {
                 let status = details(&client).await?.status;
                 if let Some(status) = status.as_ref().filter(|_| !yes) {
                     let warning = format!(
-                        "Jitsi at {} loses its domains and accounts. Conferences that end: {}, participants: {}",
+                        "The domains and accounts of Jitsi at {} will be removed. Conferences that end: {}, participants: {}",
                         status.domain, status.conferences, status.participants
                     );
                     let erasure = Erasure {
@@ -82,7 +82,7 @@ impl JitsiCommand {
                     erasure.confirm(&client, yes).await?;
                 }
                 let text = match status {
-                    Some(_) => "Jitsi Meet is removed; a domain with users of yours stays",
+                    Some(_) => "removed Jitsi Meet; domains that contain your own users are kept",
                     None => "Jitsi Meet was not set up",
                 };
                 done(&client, output, &Request::RemoveJitsi {}, text).await

@@ -51,7 +51,7 @@ pub(super) async fn join(
         home.take_state_back()?;
         before.save(home)?;
         enable::start(home, &client).await?;
-        say("Note: this node is alone again, with everything that it had\n");
+        say("Note: this node is standalone again, and its data is unchanged\n");
     }
     joined
 }
@@ -65,7 +65,7 @@ pub(super) async fn through(
 ) -> Result<Answer, Failure> {
     let text = format!("joined through {address}");
     let waiting =
-        format!("joining through {address}: it takes until this node has what the others have");
+        format!("joining through {address}: waiting for this node to catch up with the cluster");
     let request = Request::Join { address, bridges };
     let response = told(&waiting, until_voter(client, &request)).await?;
     Answer::of(output, &response, || format!("Success: {text}\n"))
@@ -102,7 +102,7 @@ pub(super) async fn until_voter(
         } else if since.elapsed() >= STALL_TIMEOUT {
             return Err(Failure::refused(
                 format!(
-                    "the cluster has admitted this node, which has made no progress for {} minutes",
+                    "this node was admitted to the cluster, but has made no progress for {} minutes",
                     STALL_TIMEOUT.as_secs() / 60
                 ),
                 "the node keeps trying; its log, and `xmpp cluster status -o wide` on a member, show the cause",
@@ -131,9 +131,9 @@ async fn give_up(
     if !discard && (users > 0 || rooms > 0 || waiting > 0) {
         return Err(Failure::refused(
             format!(
-                "this node was alone until now, and its {users} user(s), {rooms} persistent room(s) and {waiting} waiting stanza(s) would be lost"
+                "this node has run standalone, and its {users} user(s), {rooms} persistent room(s) and {waiting} waiting stanza(s) would be lost"
             ),
-            "--discard gives them up; to keep them, begin the cluster here: xmpp cluster initialize",
+            "add --discard to delete this data; to keep it, create the cluster on this node with `xmpp cluster initialize`",
         ));
     }
     let own = match client.call(&Request::ListBridges { reveal: true }).await? {

@@ -13,9 +13,9 @@ use super::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LevelCommand {
-    /// Raise the level to the newest that all members support. No member can go back to an older release then.
+    /// Raise the feature level to the highest that all members support. Members cannot be downgraded afterwards.
     Raise {
-        /// Do not ask for confirmation.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -41,10 +41,10 @@ impl<'a> Levels<'a> {
         let Some(level) = &status.level else {
             return Err(Failure::refused(
                 format!(
-                    "{} runs {}, which has no levels",
+                    "{} runs {}, which does not support levels",
                     status.name, status.version
                 ),
-                "upgrade it, or ask a member that runs a newer release",
+                "upgrade the node, or use a member that runs a newer release",
             ));
         };
         let own = BuildStatus {
@@ -87,10 +87,10 @@ impl<'a> Levels<'a> {
             };
         }
         let _ = match (self.target(), self.level.blocked_by.as_slice()) {
-            (None, _) => writeln!(text, "Next  : none, this release knows no higher level"),
+            (None, _) => writeln!(text, "Next  : none, this release supports no higher level"),
             (Some(next), []) => writeln!(
                 text,
-                "Next  : {next}, by `xmpp cluster level raise` or by itself after timing.raise_level_after"
+                "Next  : {next}, with `xmpp cluster level raise` or automatically after timing.raise_level_after"
             ),
             (Some(next), blocked) => writeln!(
                 text,
@@ -121,7 +121,7 @@ pub(super) async fn raise(
     let Some(to) = levels.target() else {
         return Answer::of(output, level, || {
             format!(
-                "Success: the cluster has level {}, and {} knows no higher one\n",
+                "Success: the cluster has level {}, the highest that {} supports\n",
                 level.current, status.version
             )
         });
@@ -129,15 +129,15 @@ pub(super) async fn raise(
     if !level.blocked_by.is_empty() {
         return Err(Failure::refused(
             format!(
-                "the level cannot rise to {to}: {}",
+                "cannot raise the level to {to}: {}",
                 level.blocked_by.join("; ")
             ),
-            "upgrade or start these members; remove one that is gone for good: xmpp rescue <file> on its directory, then xmpp cluster remove <name>",
+            "upgrade or start these members; if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
         ));
     }
     if !yes {
         let warning = format!(
-            "with level {to} no member can go back to a release that does not support it, and this cannot be undone"
+            "raising the level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
         );
         prompt::confirmed(&warning, "raise", "--yes")?;
     }

@@ -102,12 +102,12 @@ use xmpp_node_client::arguments;
 #[derive(Debug, Parser)]
 #[command(name = "xmpp", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 #[command(
-    after_help = "Exit codes: 0 success; 1 something was found, or refused; 2 the command line cannot be used; 3 no node was reached."
+    after_help = "Without a command, xmpp prints the node's settings. Run `xmpp <command> --help` for more examples.\n\nExit codes: 0 success; 1 a problem was found or the request was rejected; 2 invalid usage; 3 the node is unreachable."
 )]
 pub struct Cli {
     #[command(flatten)]
     target: Target,
-    /// Format of the result.
+    /// Output format.
     #[arg(short, long, global = true, value_enum, default_value = "text")]
     output: Output,
     /// Without a command, prints the settings of the node.
@@ -126,23 +126,23 @@ pub(crate) enum Output {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Begin a new cluster on this host, with certificates and all that chat needs, and invite further hosts.
+    /// Create a cluster on this host, with certificates and chat services.
     Init(InitCommand),
-    /// Make this host a member of the cluster that has invited it.
+    /// Join this host to a cluster with an invitation.
     Join(JoinCommand),
-    /// Make an invitation for further hosts, or revoke all.
+    /// Create or revoke invitations for additional hosts.
     Invite(InviteCommand),
-    /// Set the XMPP domain, which begins the configuration of a node, or manage further domains.
+    /// Manage XMPP domains and their login methods.
     Domain(DomainCommand),
-    /// Set the interface for bridges, clients and other nodes.
+    /// Set the network interface that the node listens on.
     Listen(ListenCommand),
-    /// Set the key and certificate for bridges, clients and other nodes.
+    /// Set the node's TLS key and certificate.
     Certs(CertsCommand),
     /// Check the configuration and start the node.
     Enable,
     /// Stop the node.
     Disable,
-    /// Delete configuration and state of the node; keys and certificates stay.
+    /// Delete the node's configuration and data, except keys and certificates.
     Reset(ResetCommand),
     /// Manage the cluster and its members.
     #[command(subcommand)]
@@ -156,54 +156,54 @@ enum Command {
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
-    /// Switch history, OMEMO, avatars, files and push on or off.
+    /// Manage message history, OMEMO, avatars, file uploads and push.
     #[command(subcommand)]
     Chat(ChatCommand),
-    /// Show the store of messages and files, or move it to another database.
+    /// Show the message and file store, or move it to another database.
     #[command(subcommand)]
     Store(StoreCommand),
-    /// List, cancel or complete erasures that wait for the end of a grace period.
+    /// List, cancel or complete pending data erasures.
     #[command(subcommand)]
     Erasure(ErasureCommand),
-    /// Show who uses the shared resources, and delete single messages, files or rooms.
+    /// Find top resource consumers, and delete messages, files or rooms.
     #[command(subcommand)]
     Abuse(AbuseCommand),
-    /// Import users and rooms from Prosody or ejabberd with all that they have, or export them.
+    /// Import users and rooms from Prosody or ejabberd, or export them.
     #[command(subcommand)]
     Data(DataCommand),
-    /// Serve Jitsi Meet in the place of its Prosody.
+    /// Use the cluster as the XMPP server for Jitsi Meet.
     #[command(subcommand)]
     Jitsi(JitsiCommand),
-    /// Manage the users who may log in to the web pages.
+    /// Manage the accounts for the web pages.
     #[command(subcommand)]
     Web(WebCommand),
-    /// Write everything that the cluster has into one sealed file.
+    /// Create, list and inspect encrypted backups.
     Backup(BackupCommand),
-    /// Begin a new cluster on this empty node, with everything in a backup.
+    /// Create a cluster from a backup on this empty node.
     Restore(RestoreCommand),
-    /// Save the stanzas that wait in the directory of this node, whether it runs or not.
+    /// Save the queued stanzas of a running or stopped node to a file.
     Rescue(RescueCommand),
     /// Print the status of a node.
     Status,
-    /// Read certificates and keys again, and name the changed settings that need a restart.
+    /// Reload certificates and keys, and list changes that require a restart.
     Reload,
-    /// Find faults in the deployment and tell how to fix them.
+    /// Diagnose problems in the deployment and suggest fixes.
     Doctor(DoctorCommand),
-    /// Run a cluster on this machine, with bridges that talk through it while nodes are killed.
+    /// Run a local demo cluster that shows failover.
     Demo(DemoCommand),
-    /// Collect status, logs and configuration in one file for support, without secrets.
+    /// Collect status, logs and configuration for support, without secrets.
     SupportBundle(BundleCommand),
-    /// Import bridges, secrets and domain from the output of a former server. Asks no node.
+    /// Convert another server's Call Bridge list to a manifest or script.
     Import(ImportCommand),
     /// Print the completion script for a shell.
     Completions {
-        /// The shell.
+        /// Shell to generate the script for.
         shell: Shell,
     },
     /// Write the manual pages into a directory.
     #[command(hide = true)]
     Man {
-        /// The directory.
+        /// Output directory.
         dir: PathBuf,
     },
 }
@@ -230,7 +230,9 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let runtime = runtime.enable_all().build();
     let outcome = match runtime {
         Ok(runtime) => runtime.block_on(cli.execute()),
-        Err(error) => Err(Failure::Local(format!("no runtime: {error}"))),
+        Err(error) => Err(Failure::Local(format!(
+            "cannot start the async runtime: {error}"
+        ))),
     };
     finish(outcome, output)
 }
@@ -278,8 +280,8 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
                 // A closed pipe is no failure.
                 Err(error) if error.kind() != ErrorKind::BrokenPipe => finish(
                     Err(Failure::refused(
-                        format!("what the command answers cannot be written: {error}"),
-                        "see to it that standard output has room; what was to be done is done",
+                        format!("the output cannot be written: {error}"),
+                        "free space at the destination of standard output; the command itself has completed",
                     )),
                     output,
                 ),
@@ -502,7 +504,7 @@ fn typed_name(text: &str) -> Result<String, Infallible> {
 
 /// The failure for a response of the wrong kind, which [`AdminClient::call`] rules out.
 fn odd(response: &Response) -> Failure {
-    Failure::Local(format!("unexpected answer {response:?}"))
+    Failure::Local(format!("unexpected response {response:?}"))
 }
 
 fn json(value: &impl Serialize) -> Result<String, Failure> {

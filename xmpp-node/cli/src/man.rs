@@ -14,7 +14,7 @@ pub(super) fn write(dir: &Path) -> Result<Answer, Failure> {
         clap_mangen::generate_to(with_previous_names(command), dir).map_err(failed)?;
     }
     Ok(Answer::new(format!(
-        "Success: the pages are in {}\n",
+        "Success: wrote the manual pages to {}\n",
         dir.display()
     )))
 }

@@ -40,10 +40,10 @@ pub(super) fn advice(fix: &str) -> String {
 pub(super) fn start() -> &'static str {
     match std::env::var_os(VARIABLE) {
         Some(_) => {
-            "the operator starts it: `kubectl describe` and `kubectl logs` of this pod say what keeps it"
+            "the operator starts the node; check `kubectl describe` and `kubectl logs` for this pod"
         }
         None => {
-            "`xmpp enable` starts it, and `xmpp domain <domain>` begins to configure one; another is named by --socket, --node or --admin"
+            "start the node with `xmpp enable`, or create one with `xmpp init <domain>`; to use another node, pass --socket, --node or --admin"
         }
     }
 }

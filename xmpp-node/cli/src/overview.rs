@@ -42,7 +42,7 @@ pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, 
                 // An unreadable configuration is reported as such, not as a missing one.
                 NodeFile::open(&home)?;
                 Err(Failure::Usage(format!(
-                    "no node is configured in {}: xmpp init <domain> or xmpp join sets one up, xmpp domain <domain> begins step by step, --node names another directory, xmpp --help tells the rest",
+                    "no node is configured in {}. Create one with `xmpp init <domain>` or `xmpp join`, or manually with `xmpp domain <domain>`. Use --node for another directory, and `xmpp --help` for all commands",
                     home.dir().display()
                 )))
             }

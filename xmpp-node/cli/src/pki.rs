@@ -36,7 +36,7 @@ use crate::{Answer, Failure, Output, finish, parsed};
 #[derive(Debug, Parser)]
 #[command(name = "pki", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 pub struct Cli {
-    /// Directory of the node with the files. Names with a slash are paths of their own.
+    /// Node directory that contains the files. File names with a slash are treated as paths instead.
     #[arg(
         long,
         global = true,
@@ -45,7 +45,7 @@ pub struct Cli {
         default_value = "/var/lib/xmpp"
     )]
     node: PathBuf,
-    /// Format of the result.
+    /// Output format.
     #[arg(short, long, global = true, value_enum, default_value = "text")]
     output: Output,
     #[command(subcommand)]
@@ -69,7 +69,7 @@ enum Command {
     Selfsigned(SelfsignedCommand),
     /// Print the completion script for a shell.
     Completions {
-        /// The shell.
+        /// Shell to generate the script for.
         shell: Shell,
     },
 }

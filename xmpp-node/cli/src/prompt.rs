@@ -82,7 +82,7 @@ fn read<T>(
     match parse(&name, &bytes) {
         Ok(secret) => Ok(secret),
         Err(TextFault::Empty) => Err(Failure::Usage(format!(
-            "{name}: holds no secret; type it at a terminal, or give it by a file or a pipe"
+            "{name}: holds no secret; enter the secret at a terminal, or pass it in a file or pipe"
         ))),
         Err(fault) => Err(Failure::Usage(format!("{name}: {fault}"))),
     }
@@ -136,7 +136,7 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     match text::value(&typed) {
         Ok(line) => Ok(line.to_string()),
         Err(TextFault::Empty) => Ok(String::new()),
-        Err(fault) => Err(Failure::Usage(format!("what was typed {fault}"))),
+        Err(fault) => Err(Failure::Usage(format!("the input {fault}"))),
     }
 }
 
@@ -177,9 +177,9 @@ fn restore_if_interrupted(shown: &Termios) {
 /// Asks the user to type `word`, which needs a terminal. Elsewhere the user must pass `flag`.
 pub(super) fn confirmed(warning: &str, word: &str, flag: &str) -> Result<(), Failure> {
     if !std::io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!("{warning}: say so by {flag}")));
+        return Err(Failure::Usage(format!("{warning}. To confirm, add {flag}")));
     }
-    say(format_args!("{warning}. Type {word} to go on: "));
+    say(format_args!("{warning}. Type {word} to continue: "));
     let mut line = String::new();
     let read = std::io::stdin().read_line(&mut line);
     read.map_err(|error| Failure::Local(format!("terminal: {error}")))?;

@@ -17,8 +17,8 @@ pub(super) async fn recover(
     let status = client.status().await?;
     if status.ready.ok {
         return Err(Failure::refused(
-            "the cluster has a leader and a majority, so nothing is to be recovered",
-            "for a member that is gone for good: xmpp rescue <file> on its directory, then xmpp cluster remove <name>",
+            "the cluster has a leader and a majority, so no recovery is needed",
+            "if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
         ));
     }
     let survivors = match client.call(&Request::Survivors {}).await? {
@@ -27,9 +27,9 @@ pub(super) async fn recover(
     };
     if let Some(better) = survivors.better().filter(|_| !discard) {
         return Err(Failure::refused(
-            format!("{} knows more than {}", better.name, survivors.name),
+            format!("{} has newer data than {}", better.name, survivors.name),
             format!(
-                "run the command on {}; or run xmpp rescue <file> there, and --discard goes on with {} all the same",
+                "run the command on {}; or run `xmpp rescue <file>` there, and add --discard to recover from {} anyway",
                 better.name, survivors.name
             ),
         ));
@@ -42,7 +42,7 @@ pub(super) async fn recover(
     Answer::of(output, &response, || {
         let gap = match survivors.store_lacks {
             0 => String::new(),
-            lacks => format!(", without {lacks} records that its store lacked"),
+            lacks => format!(", without {lacks} records that were missing from its store"),
         };
         format!(
             "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
@@ -57,7 +57,7 @@ fn warning(survivors: &Survivors) -> String {
     let others = survivors.others.iter().map(|other| &*other.name);
     let others = others.collect::<Vec<_>>().join(", ");
     format!(
-        "{}. Go on only if a majority of the members is lost for good. If {others} come back, they save their stanzas in a file, give up what they have, and join as new members",
+        "{}. Continue only if a majority of the members is permanently lost. If {others} come back, they save their stanzas to a file, discard their data, and join as new members",
         loss(survivors)
     )
 }

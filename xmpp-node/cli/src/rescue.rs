@@ -13,7 +13,7 @@ use super::{Answer, Failure, Output};
 /// Arguments of `xmpp rescue`.
 #[derive(Debug, Args)]
 pub(super) struct RescueCommand {
-    /// A new file for the stanzas, one line of JSON for each; `-` is standard output.
+    /// File to create, with one JSON line per stanza, or `-` for standard output.
     file: PathBuf,
 }
 
@@ -23,7 +23,7 @@ impl RescueCommand {
         let rescued = Rescued::read(&dir).map_err(|error| {
             let fix = match error.kind() {
                 ErrorKind::NotFound | ErrorKind::NotADirectory => {
-                    "name the directory of a node with --node"
+                    "specify the node's directory with --node"
                 }
                 ErrorKind::PermissionDenied => {
                     "run the command as root, or as the user of the node"
@@ -40,7 +40,7 @@ impl RescueCommand {
         };
         written.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => Failure::Usage(format!(
-                "{} exists, and is never overwritten: name another file",
+                "{} exists, and is never overwritten: specify another file",
                 path.display()
             )),
             _ => local(path, &error),
@@ -50,7 +50,7 @@ impl RescueCommand {
             let cause = why.split("; ").next().unwrap_or(why);
             return Err(Failure::refused(
                 format!(
-                    "only the {stanzas} stanza(s) that waited at entry {} are saved: {cause}",
+                    "only the {stanzas} stanza(s) that were queued at log entry {} are saved: {cause}",
                     rescued.index
                 ),
                 format!("keep a copy of {} too", dir.display()),

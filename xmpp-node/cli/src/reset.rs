@@ -13,10 +13,10 @@ use super::{Answer, Failure, Output, enable, prompt};
 /// Arguments of `xmpp reset`.
 #[derive(Debug, Args)]
 pub(super) struct ResetCommand {
-    /// Do not ask for confirmation.
+    /// Skip the confirmation prompt.
     #[arg(long)]
     yes: bool,
-    /// Reset the node even if it runs and has other members, or has a store.
+    /// Reset the node even if it is a running member of a multi-node cluster, or has a message store.
     #[arg(long)]
     force: bool,
 }
@@ -39,13 +39,13 @@ impl ResetCommand {
                 format!(
                     "{shown} has a store of history, keys and files, which may be the last complete one"
                 ),
-                "xmpp cluster remove checks that, and takes it out; or --force, once xmpp store status says \"complete\" for the other members",
+                "use `xmpp cluster remove`, which checks for other copies first; or add --force once `xmpp store show` reports \"complete\" for the other members",
             ));
         }
         if others > 0 && !self.force {
             return Err(Failure::refused(
-                format!("{shown} is enabled, and {others} other member(s) count on it"),
-                "xmpp rescue <file> saves its stanzas, and xmpp cluster remove takes it out first; --force resets it all the same",
+                format!("{shown} is running, and {others} other member(s) depend on it"),
+                "first save the queued stanzas with `xmpp rescue <file>` and run `xmpp cluster remove`; or add --force to reset the node anyway",
             ));
         }
         if !self.yes {
@@ -63,7 +63,7 @@ impl ResetCommand {
                 false => String::new(),
             };
             let warning = format!(
-                "{shown} loses its configuration,{store} its bridges, its users and every stanza that waits only here (`xmpp rescue <file>` saves them)"
+                "{shown} will lose its configuration,{store} its bridges, its users and all stanzas queued only on this node (`xmpp rescue <file>` saves the stanzas)"
             );
             prompt::confirmed(&warning, "reset", "--yes")?;
         }
@@ -72,7 +72,7 @@ impl ResetCommand {
         let rescued = rescue::keep_if_differing(&home.state()?).map_err(|error| {
             Failure::refused(
                 format!("the state of {shown} differs from that of the others, and its stanzas cannot be saved: {error}"),
-                "save them elsewhere with xmpp rescue <file>, then delete divergence.json in its directory",
+                "save the stanzas elsewhere with `xmpp rescue <file>`, then delete divergence.json in the node's directory",
             )
         })?;
         home.remove_state()?;
@@ -93,7 +93,7 @@ impl ResetCommand {
                 let saved = saved.unwrap_or_default();
                 let left = match &cluster {
                     Some(cluster) => format!(
-                        "; cluster {cluster} may still count it as a member until it joins again, or `xmpp cluster remove {shown}` on another"
+                        "; cluster {cluster} may still count it as a member until it rejoins, or until you run `xmpp cluster remove {shown}` on another member"
                     ),
                     None => String::new(),
                 };

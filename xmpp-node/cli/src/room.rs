@@ -24,57 +24,59 @@ pub(super) const SERVE: &str = "run `xmpp room serve`";
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RoomCommand {
-    /// Offer chat rooms, or change who may do what in them. What is not named stays.
+    /// Enable or change the default room service. Omitted options keep their values.
     Serve {
-        /// Domain of the rooms [default: the present one, at first conference.DOMAIN]. If there are rooms at another one, these end.
+        /// Domain of the service [default: the current domain, or conference.DOMAIN]. Changing the domain removes the
+        /// service's existing rooms.
         #[arg(value_parser = typed_name, conflicts_with = "off")]
         domain: Option<String>,
-        /// Address that may create rooms; can be given several times [new service: everybody may].
+        /// Address that is allowed to create rooms. Can be repeated [default: anyone].
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         creator: Vec<String>,
-        /// Address that owns all rooms; can be given several times.
+        /// Address that owns all rooms. Can be repeated.
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         owner: Vec<String>,
-        /// Empty these lists, with commas between them.
+        /// Comma-separated lists to clear.
         #[arg(long, value_name = "LISTS", value_delimiter = ',', value_parser = ["creators", "owners"], conflicts_with = "off")]
         clear: Vec<String>,
-        /// End the default service and all its rooms.
+        /// Remove the default service and all its rooms.
         #[arg(long)]
         off: bool,
-        /// Do not ask for confirmation.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
-    /// Manage room services: further domains of rooms, and their rules.
+    /// Manage room services (the domains that host rooms).
     #[command(subcommand)]
     Service(ServiceCommand),
     /// Create a persistent room.
     #[command(visible_alias = "create")]
     Add(Box<Change>),
-    /// Change the settings and affiliations of a room. What is not named stays; `--SWITCH=false` turns a switch off.
+    /// Change the settings and affiliations of a room. Omitted options keep their values; `--OPTION=false` disables a
+    /// setting.
     Set {
         #[command(flatten)]
         change: Box<Change>,
-        /// Do not ask for confirmation of --persistent=false at a terminal.
+        /// Skip the confirmation prompt for --persistent=false.
         #[arg(long)]
         yes: bool,
     },
-    /// List the rooms of all services, or search for some.
+    /// List or search the rooms of all services.
     List {
         /// List only rooms whose address or title contains this text.
         text: Option<String>,
     },
-    /// Show a room, with those who are in it.
+    /// Show a room and its occupants.
     Show {
-        /// Name of the room, or its whole address if it is not in the default service.
+        /// Name of the room, or its full address if it is not in the default service.
         name: String,
     },
-    /// Destroy a room, and erase its archive.
+    /// Remove a room and erase its archive.
     #[command(visible_alias = "destroy")]
     Remove {
-        /// Name of the room, or its whole address if it is not in the default service.
+        /// Name of the room, or its full address if it is not in the default service.
         name: String,
-        /// Do not ask for confirmation at a terminal.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -96,9 +98,9 @@ impl RoomCommand {
                     .any(|it| Some(&it.domain) != before.domain.as_ref());
                 let text = match stays {
                     true => {
-                        "there is no default room service any more; `xmpp room service list` shows the others"
+                        "removed the default room service; `xmpp room service list` shows the remaining services"
                     }
-                    false => "there are no chat rooms any more",
+                    false => "disabled chat rooms",
                 };
                 done(client, output, &Request::StopRooms {}, text).await
             }
@@ -140,7 +142,7 @@ impl RoomCommand {
             Self::Service(command) => command.execute(client, output).await,
             Self::Add(change) => {
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
-                let text = format!("the room {name} exists");
+                let text = format!("added room {name}");
                 done(
                     client,
                     output,
@@ -157,17 +159,16 @@ impl RoomCommand {
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 if settings == RoomSettings::default() && affiliations.is_empty() {
                     return Err(Failure::Usage(
-                        "nothing to change is named: `xmpp room set --help` lists the options"
-                            .to_owned(),
+                        "no change was specified; see `xmpp room set --help`".to_owned(),
                     ));
                 }
                 if settings.persistent == Some(false) {
                     let warning = format!(
-                        "The room {name} ends as soon as it is empty, with its settings, members and history"
+                        "The room {name} will be removed as soon as it is empty, with its settings, members and history"
                     );
                     confirm_end(client, &name, warning, yes).await?;
                 }
-                let text = format!("the room {name} is changed");
+                let text = format!("updated room {name}");
                 done(
                     client,
                     output,
@@ -202,10 +203,11 @@ impl RoomCommand {
                 other => Err(odd(&other)),
             },
             Self::Remove { name, yes } => {
-                let warning =
-                    format!("The room {name} ends, with its settings, members and history");
+                let warning = format!(
+                    "The room {name} will be removed, with its settings, members and history"
+                );
                 confirm_end(client, &name, warning, yes).await?;
-                let text = format!("the room {name} has ended");
+                let text = format!("removed room {name}");
                 done(client, output, &Request::DestroyRoom { name }, &text).await
             }
         }
@@ -266,7 +268,7 @@ fn warning(rooms: &Rooms) -> Option<String> {
     let occupants: u64 = rooms.rooms.iter().map(|room| room.occupants).sum();
     (all > 0).then(|| {
         format!(
-            "All rooms at {domain} end, with their settings, members and history. Rooms: {all}, persistent: {lasting}, occupants: {occupants}"
+            "All rooms at {domain} will be removed, with their settings, members and history. Rooms: {all}, persistent: {lasting}, occupants: {occupants}"
         )
     })
 }
@@ -314,7 +316,7 @@ fn render_all(rooms: &Rooms) -> String {
         Some(domain) => format!(
             "Domain    : {domain}\nCreators  : {}\nOwners    : {}\n",
             some(&rooms.creators, "everybody"),
-            some(&rooms.owners, "none of all rooms")
+            some(&rooms.owners, "none")
         ),
         None if rooms.services.is_empty() => {
             format!(
@@ -341,7 +343,7 @@ fn summary(room: &Room) -> String {
     let kinds = [
         (room.persistent, "persistent"),
         (room.members_only, "members only"),
-        (room.password, "with a password"),
+        (room.password, "password-protected"),
         (!room.public, "hidden"),
         (room.locked, "locked until its owner has configured it"),
         (room.ownerless, "without an owner"),

@@ -32,13 +32,14 @@ pub(super) struct FirstDomain {
 pub(super) struct ListenCommand {
     /// Name of the interface, or an address of this host.
     interface: String,
-    /// Further interfaces for bridges and clients, but not for other nodes.
+    /// Additional interfaces for bridges and clients, but not for other nodes.
     #[arg(value_name = "INTERFACE")]
     more: Vec<String>,
-    /// Name for an address, for interfaces that the system does not know by this name.
+    /// Define a custom interface name for an address.
     #[arg(long = "interface", value_name = "NAME=ADDRESS", value_parser = interfaces::named)]
     named: Vec<Named>,
-    /// Address at which other nodes reach this one [default: that of the interface; a DNS name that is set stays].
+    /// Address that other nodes use to reach this node [default: the configured DNS name if any, otherwise the
+    /// interface address].
     #[arg(long, value_name = "HOST[:PORT]", value_parser = super::cluster::peer_address)]
     advertise: Option<HostPort>,
 }
@@ -78,8 +79,8 @@ impl FirstDomain {
                 {
                     let known = known.unwrap_or_default();
                     return Err(Failure::refused(
-                        format!("this node is {known} in cluster {cluster}, and keeps that name"),
-                        "xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
+                        format!("this node is {known} in cluster {cluster}, and cannot be renamed"),
+                        "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
                     ));
                 }
                 file
@@ -89,8 +90,10 @@ impl FirstDomain {
         let changes = file.text("xmpp", "domain") != Some(&self.domain);
         if changes && let Some(cluster) = home.cluster_id() {
             return Err(Failure::refused(
-                format!("this node belongs to cluster {cluster}, whose domain stays"),
-                "`xmpp domain add <domain>` adds a further one; or xmpp rescue <file> saves its stanzas, then xmpp reset makes it a new node",
+                format!(
+                    "this node belongs to cluster {cluster}, whose first domain cannot be changed"
+                ),
+                "add another domain with `xmpp domain add <domain>`; to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
             ));
         }
         if let Some(name) = &self.name {
@@ -101,7 +104,7 @@ impl FirstDomain {
         let name = file.text("node", "name").unwrap_or_default();
         let value = json!({ "domain": self.domain, "node": name });
         Answer::of(output, &value, || {
-            let text = format!("the domain is {}, the node's name {name}", self.domain);
+            let text = format!("the domain is {}, and the node name is {name}", self.domain);
             success(home, &text)
         })
     }
@@ -192,7 +195,7 @@ impl ListenCommand {
         let address = interfaces::address(home, &self.named, interface)?;
         match address.is_unspecified() {
             true => Err(Failure::Usage(format!(
-                "{address} is no address that others reach; name an interface or its address"
+                "{address} is not reachable from other hosts; specify an interface or its address"
             ))),
             false => Ok(address),
         }
@@ -225,7 +228,7 @@ impl CertsCommand {
             }
             file.save()?;
             return Answer::of(output, &json!({}), || {
-                success(home, "there is no certificate any more")
+                success(home, "removed the certificate from the configuration")
             });
         };
         let named = |path: &Path| located(home, path);
@@ -265,7 +268,7 @@ impl CertsCommand {
         let value = json!({ "key": key, "certificate": certificate, "bundle": bundle });
         Answer::of(output, &value, || {
             let text = format!(
-                "{} and {} belong together and are the node's",
+                "{} and {} match and are now configured for the node",
                 key.display(),
                 certificate.display()
             );
@@ -318,7 +321,7 @@ pub(super) fn trust(home: &Home, bundle: &Path, output: Output) -> Result<Answer
     let value = json!({ "bundle": bundle, "certificates": count });
     Answer::of(output, &value, || {
         let text = format!(
-            "other nodes are trusted by the {count} certificate(s) of {}",
+            "other nodes are authenticated with the {count} certificate(s) in {}",
             bundle.display()
         );
         success(home, &text) + &skipped(&path)
@@ -326,14 +329,14 @@ pub(super) fn trust(home: &Home, bundle: &Path, output: Output) -> Result<Answer
 }
 
 /// How to fix files that do not belong together.
-const MEND: &str = "name other files, or mend these and try again; nothing was changed";
+const MEND: &str = "correct these files or specify others, and try again; nothing was changed";
 
 /// The path to write: relative for a file in the node's directory, absolute for any other. Links in it stay links, since
 /// ACME clients and Kubernetes renew certificates behind them.
 fn located(home: &Home, path: &Path) -> Result<PathBuf, Failure> {
     let absent = || {
         let text = format!(
-            "{}: there is no such file, neither in {} nor here",
+            "{}: no such file in {} or in the current directory",
             path.display(),
             home.dir().display()
         );
@@ -378,7 +381,7 @@ fn is_readable(path: &Path) -> Result<bool, Failure> {
 
 fn text(path: &Path) -> Result<&str, Failure> {
     path.to_str()
-        .ok_or_else(|| Failure::Usage(format!("{}: is no name in UTF-8", path.display())))
+        .ok_or_else(|| Failure::Usage(format!("{}: the name is not valid UTF-8", path.display())))
 }
 
 /// The message, with a hint to restart a running node.

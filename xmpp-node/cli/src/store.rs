@@ -19,16 +19,18 @@ use super::{Answer, Failure, Output, managed, odd, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
-    /// Show the database, its size, and whether it keeps up.
+    /// Show the database type, size and health.
     #[command(visible_alias = "status")]
     Show,
-    /// Show how much the cluster stores: users, files, databases and budgets.
+    /// Show storage usage: users, files, databases and budgets.
     Usage,
-    /// Move the store to another database while the cluster runs, or begin it there. Naming the present one ends a move.
+    /// Move the store to another database while the cluster is running.
+    ///
+    /// If no store exists, it is created in that database. To cancel a move, specify the current database.
     Move(Move),
-    /// Go on without the records that no reachable member or database has.
+    /// Accept the loss of records that are missing from all reachable members and databases.
     AcceptGap {
-        /// Do not ask.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -36,19 +38,20 @@ pub(super) enum StoreCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct Move {
-    /// The database.
+    /// Target database.
     to: Database,
-    /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-` [default: ask].
+    /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-` for standard input
+    /// [default: a prompt].
     #[arg(long, value_name = "FILE")]
     url_file: Option<PathBuf>,
-    /// PEM file with the CA by which the server is verified [default: the CA of the present server].
+    /// PEM file with the CA of the database server [default: the current CA].
     // `--ca` is for the admin port.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Do not keep the CA of the present server.
+    /// Remove the configured CA.
     #[arg(long, conflicts_with = "ca_file")]
     no_ca: bool,
-    /// Return when the move has begun; `xmpp store status` shows how far it is.
+    /// Return as soon as the move has started. Follow its progress with `xmpp store show`.
     #[arg(long)]
     no_wait: bool,
 }
@@ -87,10 +90,10 @@ impl StoreCommand {
                 if !yes {
                     let warning = match leaves_server {
                         true => {
-                            "The store will go on without all messages, items and files that were not copied from PostgreSQL"
+                            "The store will lose all messages, items and files that were not copied from PostgreSQL"
                         }
                         false => {
-                            "Messages, items and files that only absent members or another copy of the database have will be lost, also if those return"
+                            "Messages, items and files that exist only on unreachable members or in another copy of the database will be lost, even if those become available again"
                         }
                     };
                     prompt::confirmed(warning, "accept", "--yes")?;
@@ -99,7 +102,7 @@ impl StoreCommand {
                 Answer::of(output, &response, || {
                     let left = if leaves_server { LEFT } else { "" };
                     format!(
-                        "Success: the store goes on without the missing records\n{ERASURES}{left}"
+                        "Success: the store continues without the missing records\n{ERASURES}{left}"
                     )
                 })
             }
@@ -112,7 +115,7 @@ impl Move {
         managed::refuse("spec.chat.postgresql")?;
         if self.to == Database::Sqlite && (self.url_file.is_some() || self.ca_file.is_some()) {
             return Err(Failure::Usage(
-                "--url-file and --ca-file are for postgresql".to_owned(),
+                "--url-file and --ca-file apply only to postgresql".to_owned(),
             ));
         }
         require_level(&client.status().await?, "a store")?;
@@ -131,7 +134,7 @@ impl Move {
                 .and_then(|it| it.store_ca)
                 .inspect(|_| {
                     xmpp_node_client::progress::say(
-                        "The present CA is kept; --ca-file replaces it, and --no-ca removes it\n",
+                        "The current CA is kept; --ca-file replaces it, and --no-ca removes it\n",
                     );
                 }),
         };
@@ -149,8 +152,7 @@ impl Move {
                         && to == StoreBackend::Postgresql
                         && store.state == StoreState::Gap =>
                 {
-                    let heading = "The store is in PostgreSQL, but this database lacks records. Finish its restore or name a newer copy; \
-                        if there is none, run `xmpp store accept-gap`\n";
+                    let heading = "The store is in PostgreSQL, but this database lacks records. Finish restoring the database, or specify a newer copy. If there is none, run `xmpp store accept-gap`\n";
                     let mut answer = show(&status, heading, output)?;
                     answer.found = true;
                     return Ok(answer);
@@ -160,8 +162,11 @@ impl Move {
                 }
                 Some(store) if store.moving.is_none() => {
                     return Err(Failure::refused(
-                        format!("the move has ended, and the store is in {}", store.backend),
-                        "somebody has ended it by `xmpp store move`; run this command again to begin anew",
+                        format!(
+                            "the move was cancelled, and the store is in {}",
+                            store.backend
+                        ),
+                        "another `xmpp store move` command cancelled the move; run this command again to restart it",
                     ));
                 }
                 _ if self.no_wait => {
@@ -175,7 +180,7 @@ impl Move {
                 Some(store) => {
                     let now = store_text(store);
                     if told.is_empty() {
-                        step("The move goes on if you end this command.");
+                        step("The move continues if you interrupt this command.");
                     }
                     if now != told {
                         step(&now);
@@ -238,7 +243,7 @@ fn usage(storage: &Storage) -> String {
     rows.extend(storage.files.map(|it| {
         let limit = it
             .limit
-            .map(|it| format!(", of {} in all", ByteSize(it)))
+            .map(|it| format!(", of {} in total", ByteSize(it)))
             .unwrap_or_default();
         (
             "Files",
@@ -269,8 +274,8 @@ fn usage(storage: &Storage) -> String {
     rows.push((
         "Backup",
         storage.last_backup.map_or_else(
-            || "this node has sent none".to_owned(),
-            |it| format!("this node last sent one on {} UTC", it.shown()),
+            || "none created by this node".to_owned(),
+            |it| format!("last created by this node on {} UTC", it.shown()),
         ),
     ));
     rows.iter()
@@ -281,5 +286,5 @@ fn usage(storage: &Storage) -> String {
 const POLL: Duration = Duration::from_millis(500);
 /// How long a move waits for the first answer of a database.
 const FIRST_READ: Duration = Duration::from_secs(30);
-const ERASURES: &str = "Removed users and rooms are erased again. Messages that were moderated or retracted in the missing records can be back; remove them again.\n";
-const LEFT: &str = "The former database is not emptied, since it was not copied completely. If it returns, move the store back there to get its rows.\n";
+const ERASURES: &str = "Removed users and rooms are erased again. Messages whose moderation or retraction was in the missing records may reappear; remove them again.\n";
+const LEFT: &str = "The previous database is not emptied, because it was not copied completely. If it becomes available, move the store back to it to recover its rows.\n";

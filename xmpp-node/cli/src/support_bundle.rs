@@ -32,16 +32,17 @@ use crate::bundle::{BridgeFacts, Bundle, MAX_PART, certificates, facts, log};
 
 #[derive(Debug, Args)]
 pub(super) struct BundleCommand {
-    /// New file to write, `-` for standard output [default: xmpp-support-NODE-TIME.tar.gz].
+    /// New file to write, or `-` for standard output [default: xmpp-support-NODE-TIME.tar.gz].
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     /// Configuration of the node [default: node.toml in its directory].
     #[arg(long, value_name = "FILE", env = "XMPP_CONFIG")]
     config: Option<PathBuf>,
-    /// Log of the node, whose end is included [default: the journal, or log/xmpp-node.log in the node's directory].
+    /// Log file whose most recent lines are included [default: the journal, or log/xmpp-node.log in the node's
+    /// directory].
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    /// Admin port of another node to ask too [default: port 8443 of each member, if --certificate, --key and --ca are
+    /// Admin port of another node to query [default: port 8443 of each member, if --certificate, --key and --ca are
     /// given].
     #[arg(long = "member", value_name = "HOST[:PORT]", value_parser = admin_address)]
     members: Vec<HostPort>,
@@ -59,14 +60,14 @@ impl BundleCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         let mut bundle = Bundle::default();
         let configured = self.config(target, &mut bundle);
-        step("asking the node");
+        step("querying the node");
         let status = ask(&target.client()?, &mut bundle).await;
         let dir = configured
             .as_ref()
             .map(|(config, base)| base.join(&config.node.dir));
         let dir = dir.unwrap_or_else(|| target.files_dir());
         if let Some(status) = &status {
-            step("asking the others");
+            step("querying the other members");
             self.ask_members(target, status, &mut bundle).await;
         }
         if let Some((config, base)) = &configured {
@@ -78,7 +79,7 @@ impl BundleCommand {
             let (found, faults) = certificates::gather(config, base);
             bundle.add(
                 "certificates.json",
-                "the files that the configuration names",
+                "the files referenced by the configuration",
                 &found,
             );
             for fault in faults {
@@ -96,7 +97,10 @@ impl BundleCommand {
         let beside = configured.map_or_else(|| target.files_dir(), |(_, base)| base);
         match self.logged(target, &beside) {
             Ok(tail) => bundle.add_log(&tail),
-            Err(error) => bundle.lacks("log.txt", format!("{error}; --log FILE names it")),
+            Err(error) => bundle.lacks(
+                "log.txt",
+                format!("{error}; specify the log with --log FILE"),
+            ),
         }
         self.write(&bundle, status.as_ref(), output)
     }
@@ -129,8 +133,9 @@ impl BundleCommand {
         let read = || -> Result<Config, String> {
             std::fs::File::open(&path).map_err(|error| error.to_string())?;
             // Only the place is told, since the parser's message may quote a value.
-            xmpp_node::settings::read(&path)
-                .map_err(|_| "is no configuration of a node: xmpp-node --check says why".to_owned())
+            xmpp_node::settings::read(&path).map_err(|_| {
+                "is not a valid node configuration: run `xmpp-node --check` for details".to_owned()
+            })
         };
         match read() {
             Ok(config) => {
@@ -140,7 +145,10 @@ impl BundleCommand {
             Err(why) => {
                 bundle.lacks(
                     "configuration.toml",
-                    format!("{}: {why}; --config FILE names it", path.display()),
+                    format!(
+                        "{}: {why}; specify the configuration with --config FILE",
+                        path.display()
+                    ),
                 );
                 None
             }
@@ -152,7 +160,7 @@ impl BundleCommand {
         if !target.has_certificate() {
             bundle.lacks(
                 "members",
-                "other nodes are asked only with --certificate, --key and --ca",
+                "querying other nodes requires --certificate, --key and --ca",
             );
             return;
         }
@@ -224,7 +232,7 @@ impl BundleCommand {
         };
         let answer = Answer::of(output, &written, || {
             let mut text = format!(
-                "Success: {} holds {}\n",
+                "Success: {} contains {}\n",
                 written.file.display(),
                 written.files.join(", ")
             );
@@ -257,13 +265,13 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
     bundle.add("status.json", "status", &status);
     bundle.add_rendered("status.txt", "xmpp cluster status, xmpp status", &status);
     let found = findings(&status, Timestamp::from(SystemTime::now()));
-    bundle.add("findings.json", "what the status shows to be wrong", &found);
+    bundle.add("findings.json", "problems found in the status", &found);
     match in_time(client.call(&Request::ListBridges { reveal: false })).await {
         Ok(Response::Bridges(bridges)) => {
             let bridges: Vec<_> = bridges.iter().map(BridgeFacts::from).collect();
             bundle.add("bridges.json", "list_bridges, without secrets", &bridges);
         }
-        Ok(_) => bundle.lacks("bridges.json", "unexpected answer"),
+        Ok(_) => bundle.lacks("bridges.json", "unexpected response"),
         Err(why) => bundle.lacks("bridges.json", why),
     }
     Some(status)

@@ -21,16 +21,16 @@ pub(super) struct Target {
     /// Directory of the node, which holds its configuration and its socket [env: XMPP_NODE; default: /var/lib/xmpp].
     #[arg(long, global = true, value_name = "DIR", conflicts_with = "admin")]
     node: Option<PathBuf>,
-    /// Admin port of the node; needs --certificate, --key and --ca.
+    /// Admin port of the node. Requires --certificate, --key and --ca.
     #[arg(long, global = true, value_name = "HOST[:PORT]", value_parser = admin_address)]
     admin: Option<HostPort>,
-    /// Certificate of the role `admin` or `operator`, PEM.
+    /// PEM file with a client certificate that has the `admin` or `operator` role.
     #[arg(long, global = true, value_name = "FILE")]
     certificate: Option<PathBuf>,
-    /// Its private key, PEM.
+    /// PEM file with the private key for --certificate.
     #[arg(long, global = true, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// The cluster's internal CA, PEM.
+    /// PEM file with the cluster's internal CA.
     #[arg(long, global = true, value_name = "FILE")]
     ca: Option<PathBuf>,
 }
@@ -74,7 +74,7 @@ impl Target {
         match self.is_local() {
             true => Ok(Home::new(self.dir())),
             false => Err(Failure::Usage(
-                "this works on a node's directory: name it by --node, in place of --socket or --admin".to_owned(),
+                "this command requires the node's directory: use --node instead of --socket or --admin".to_owned(),
             )),
         }
     }

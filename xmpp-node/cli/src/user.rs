@@ -32,55 +32,56 @@ use xmpp_node_client::nearest::instead;
 pub(super) enum UserCommand {
     /// Add a user.
     Add {
-        /// Name of the user, or the whole address if it is not in the first domain.
+        /// Name of the user, or the full address if it is not in the first domain.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// File with the password, `-` for standard input [default: a prompt, or standard input].
+        /// File with the password, or `-` for standard input [default: a prompt, or standard input].
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Give a user a new password.
+    /// Set a new password for a user.
     Password {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// File with the password, `-` for standard input [default: a prompt, or standard input].
+        /// File with the password, or `-` for standard input [default: a prompt, or standard input].
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Add the users of a file with lines `name:password` or `name@domain:password`. One faulty line prevents the whole import.
+    /// Add users from a file of `name:password` or `name@domain:password` lines. If any line is invalid, nothing is
+    /// imported.
     Import {
-        /// The file, `-` for standard input.
+        /// File to import, or `-` for standard input.
         file: PathBuf,
         /// Replace the passwords of existing users [default: skip these users].
         #[arg(long)]
         replace: bool,
     },
-    /// List the users, or search for some.
+    /// List or search users.
     List(List),
-    /// Show a user, with its state and its devices.
+    /// Show the state and devices of a user.
     Show {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
     },
-    /// Set the display name or the shared groups of a user. The members of a group have each other as contacts.
+    /// Set the display name or shared groups of a user. Members of a group appear in each other's contacts.
     #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
     Set {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// The name under which the members of its groups see the user.
+        /// Name shown to other members of the user's groups.
         #[arg(long, value_name = "TEXT", group = "change")]
         display_name: Option<String>,
-        /// A group of the user; can be given several times. The user leaves all that are not named.
+        /// Group of the user. Can be repeated. Replaces all current groups.
         #[arg(long, value_name = "NAME", group = "change")]
         group: Vec<String>,
-        /// Take the user out of all groups.
+        /// Remove the user from all groups.
         #[arg(long, group = "change", conflicts_with = "group")]
         no_groups: bool,
     },
-    /// End the sessions of a user and refuse its log-ins. It keeps its contacts and messages.
+    /// End a user's sessions and block new logins. Contacts and messages are kept.
     Disable {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
@@ -92,22 +93,22 @@ pub(super) enum UserCommand {
         #[arg(value_parser = typed_user)]
         name: String,
     },
-    /// End one session of a user. Its client may log in again.
+    /// End one session of a user. The client can log in again.
     EndSession {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// The resource of the device, as `xmpp user show` has it.
+        /// Resource of the session, as printed by `xmpp user show`.
         resource: String,
     },
-    /// Lock a lost device out: set a new password, and end all sessions and push registrations of the user.
+    /// Lock out a lost device: set a new password, and end all of the user's sessions and push registrations.
     LockOut(LockOut),
     /// Remove a user, and erase the user's contacts, archive and files.
     Remove {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// Do not ask for confirmation at a terminal.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -124,7 +125,7 @@ impl UserCommand {
                 name,
                 password_file,
             } => {
-                let text = format!("{name} is accepted");
+                let text = format!("added user {name}");
                 let request = put(name, password_file.as_deref(), false)?;
                 done(client, output, &request, &text).await
             }
@@ -133,7 +134,7 @@ impl UserCommand {
                 password_file,
             } => {
                 list::require(client, &name).await?;
-                let text = format!("{name} has the new password");
+                let text = format!("changed the password of {name}");
                 let request = put(name, password_file.as_deref(), true)?;
                 done(client, output, &request, &text).await
             }
@@ -152,7 +153,7 @@ impl UserCommand {
                 group,
                 no_groups,
             } => {
-                let text = format!("{name} is changed");
+                let text = format!("updated user {name}");
                 let groups = (no_groups || !group.is_empty()).then_some(group);
                 done(
                     client,
@@ -168,13 +169,13 @@ impl UserCommand {
                 .map_err(newer)
             }
             Self::Disable { name } => {
-                let text = format!("{name} has no session, and cannot log in");
+                let text = format!("disabled user {name}, and ended the user's sessions");
                 done(client, output, &Request::DisableUser { name }, &text)
                     .await
                     .map_err(newer)
             }
             Self::Enable { name } => {
-                let text = format!("{name} may log in");
+                let text = format!("enabled user {name}");
                 done(client, output, &Request::EnableUser { name }, &text)
                     .await
                     .map_err(newer)
@@ -192,7 +193,7 @@ impl UserCommand {
                         fix,
                     ));
                 }
-                let text = format!("the session {}/{resource} has ended", user.jid);
+                let text = format!("ended session {}/{resource}", user.jid);
                 done(
                     client,
                     output,
@@ -204,7 +205,7 @@ impl UserCommand {
             Self::Remove { name, yes } => {
                 let erasure = Erasure {
                     warning: format!(
-                        "The user {name} loses all contacts, keys and history (`xmpp user disable` keeps them)"
+                        "The user {name} will lose all contacts, keys and history (`xmpp user disable` keeps them)"
                     ),
                     targets: &[ErasureTarget::User { name: name.clone() }],
                     rooms: &[],
@@ -212,7 +213,7 @@ impl UserCommand {
                     in_scripts: InScripts::Proceeds,
                 };
                 erasure.confirm(client, yes).await?;
-                let text = format!("{name} is refused from now on");
+                let text = format!("removed {name}");
                 done(client, output, &Request::RemoveUser { name }, &text).await
             }
         }

@@ -21,9 +21,9 @@ pub(super) enum WebCommand {
     Add(Account),
     /// Show the role of a web account.
     Show {
-        /// Name of the user.
+        /// Account name.
         name: String,
-        /// Read this password file [default: ask the node].
+        /// Read this password file instead of querying the node.
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -36,31 +36,31 @@ pub(super) enum WebCommand {
         #[arg(long)]
         password: bool,
     },
-    /// Add a user, or set a new password and end the user's sessions.
+    /// Add a web account, or set a new password and end the account's sessions.
     #[command(hide = true)]
     Passwd(Account),
-    /// Give a user another role, and end the user's sessions.
+    /// Change the role of a web account, and end its sessions.
     #[command(hide = true)]
     Role {
-        /// Name of the user.
+        /// Account name.
         name: String,
-        /// What the user may do on the pages of a node.
+        /// New role of the account.
         role: RoleName,
         /// Edit only this password file [default: change all members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
-    /// List the users with their roles.
+    /// List the web accounts and their roles.
     List {
-        /// Read this password file [default: ask the node].
+        /// Read this password file instead of querying the node.
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
-    /// Remove a user and end the user's sessions.
+    /// Remove a web account and end its sessions.
     Remove {
-        /// Name of the user.
+        /// Account name.
         name: String,
-        /// Remove it from all members even if this node does not have it.
+        /// Remove the account from all members, even if it does not exist on this node.
         #[arg(long, conflicts_with = "file")]
         force: bool,
         /// Edit only this password file [default: change all members].
@@ -71,24 +71,24 @@ pub(super) enum WebCommand {
 
 #[derive(Debug, Args)]
 pub(super) struct Account {
-    /// Name of the user: letters, digits, `.`, `-`, `_` and `@`.
+    /// Account name: letters, digits, `.`, `-`, `_` and `@`.
     name: String,
     /// Edit only this password file, which is created if it is missing [default: change all members].
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// File with the password, `-` for standard input [default: a prompt, or standard input].
+    /// File with the password, or `-` for standard input [default: a prompt, or standard input].
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// What the user may do on the pages of a node [default: the present role, or read-only].
+    /// Role of the account [default: the current role, or read-only].
     #[arg(long)]
     role: Option<RoleName>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum RoleName {
-    /// May see the pages.
+    /// Can view the pages.
     ReadOnly,
-    /// May also change users, rooms and domains, and download backups.
+    /// Can also change users, rooms and domains, and download backups.
     Admin,
 }
 
@@ -149,14 +149,13 @@ impl WebCommand {
                 let Account { name, role, .. } = account;
                 accounts.put(&name, Some(password), role).await?;
                 let mut answer =
-                    accounts.done(output, &name, "may log in with the new password")?;
+                    accounts.done(output, &name, "can log in with the new password")?;
                 let all = accounts.list().await?;
                 let is_read_only = all
                     .iter()
                     .any(|it| it.name == name && it.role == WebRole::ReadOnly);
                 if role.is_none() && is_read_only && matches!(output, Output::Text | Output::Wide) {
-                    answer.text +=
-                        "On the pages of a node it is read-only; `xmpp web role` changes that.\n";
+                    answer.text += "The account is read-only on a node's web pages. To change that, use `xmpp web set --role admin`.\n";
                 }
                 Ok(answer)
             }
@@ -172,7 +171,7 @@ impl WebCommand {
                 let all = accounts.list().await?;
                 Answer::of(output, &all, || match all.is_empty() {
                     true => format!(
-                        "Nobody can log in: `xmpp web passwd` adds a user to {}\n",
+                        "No web accounts exist. Run `xmpp web add` to add one to {}\n",
                         accounts.place()
                     ),
                     false => all.iter().map(|it| accounts.line(it)).collect(),
@@ -180,7 +179,7 @@ impl WebCommand {
             }
             Self::Remove { name, force, .. } => {
                 accounts.remove(&name, force).await?;
-                accounts.done(output, &name, "can log in no more")
+                accounts.done(output, &name, "was removed")
             }
         }
     }
@@ -200,7 +199,7 @@ impl Accounts {
             .map_or_else(|| Ok(target.files_dir()), |home| home.state())?;
         let client = target.client()?;
         let obstacle = match client.status().await {
-            Ok(it) if it.cluster_id.is_none() => Some("the node belongs to no cluster yet"),
+            Ok(it) if it.cluster_id.is_none() => Some("the node is not in a cluster yet"),
             Ok(it) if it.leader.is_none() => Some("the node has no leader"),
             Ok(it) => it
                 .level
@@ -212,7 +211,7 @@ impl Accounts {
         if let Some(obstacle) = obstacle.filter(|_| target.is_remote()) {
             return Err(Failure::refused(
                 format!("the cluster's web accounts are not available: {obstacle}"),
-                "run the command on the node's host, where it can use the password file",
+                "run the command on the node's host to use the local password file",
             ));
         }
         Ok(Self {
@@ -312,7 +311,7 @@ impl Accounts {
         if !force && !self.list().await?.iter().any(|it| it.name == name) {
             return Err(Failure::refused(
                 format!("this node has no web account {name}"),
-                "`xmpp web list` shows its accounts; add --force if only other members have this one",
+                "check the name with `xmpp web list`; add --force if the account exists only on other members",
             ));
         }
         let name = name.to_owned();
@@ -334,7 +333,7 @@ impl Accounts {
             replicated: self.cluster.is_some(),
         };
         let warning = self.obstacle.map(|it| {
-            format!("Warning: no other member has this change, because {it}. Repeat the command there, or later for the whole cluster (a removal then needs --force).\n")
+            format!("Warning: no other member has this change, because {it}. Repeat the command on each member, or later for the whole cluster (a removal then requires --force).\n")
         });
         Answer::of(output, &done, || {
             format!(
@@ -364,8 +363,8 @@ const fn word(role: WebRole) -> &'static str {
 
 fn unknown(file: &Path, name: &str) -> Failure {
     Failure::refused(
-        format!("{}: has no {name}", file.display()),
-        "each of its lines begins with a name; --file names another file",
+        format!("{}: account {name} does not exist", file.display()),
+        "check the name with `xmpp web list`, or specify another file with --file",
     )
 }
 

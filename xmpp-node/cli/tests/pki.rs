@@ -60,7 +60,7 @@ fn each_fault_of_a_bundle_is_named() {
     site.join("more.pem", &["sub.crt", "root.crt", "other.crt"]);
     site.finds(
         "xmpp.crt more.pem",
-        "certificate 3 of the bundle (CN=Other) is no part",
+        "certificate 3 of the bundle (CN=Other) is not part",
     );
     site.root("young", "Root");
     site.join("young.pem", &["sub.crt", "young.crt"]);
@@ -73,10 +73,7 @@ fn each_fault_of_a_bundle_is_named() {
     );
     site.sign("sub", "root", "-copy_extensions copy");
     site.join("no-ca.pem", &["sub.crt", "root.crt"]);
-    site.finds(
-        "xmpp.crt no-ca.pem",
-        "is not that of a certificate authority",
-    );
+    site.finds("xmpp.crt no-ca.pem", "is not a CA certificate");
 }
 
 #[test]
@@ -100,7 +97,7 @@ fn each_fault_of_a_certificate_is_named() {
     );
     sign("-days 10 -extfile client.ext", "client.crt");
     site.finds("client.crt bundle.pem", "is not for servers");
-    site.finds("sub.crt root.crt", "is that of a certificate authority");
+    site.finds("sub.crt root.crt", "is a CA certificate");
     let (code, said) = site.pki("match sub.key xmpp.crt");
     assert_eq!(code, 1, "{said}");
     let (code, said) = site.pki("-o json verify expired.crt root.crt");
@@ -149,13 +146,13 @@ fn a_certificate_is_judged_as_nodes_and_their_peers_do() {
         "-newkey ec -pkeyopt ec_paramgen_curve:P-521",
     );
     site.sign("p521", "sub", "-extfile names.ext");
-    site.finds("p521.crt bundle.pem", "P-521, which no node can use");
+    site.finds("p521.crt bundle.pem", "P-521, which is not supported");
     for (kind, fault) in [
         (
             "ec -pkeyopt ec_paramgen_curve:secp256k1",
             "an ECDSA key on the curve",
         ),
-        ("ed448", "a key of the kind 1.3.101.113"),
+        ("ed448", "a key of type 1.3.101.113"),
         (
             "rsa:2048 -pkeyopt rsa_keygen_pubexp:3",
             "an exponent below 65537",
@@ -285,10 +282,7 @@ fn a_self_signed_certificate_is_warned_of_and_openssl_takes_it_as_its_own_issuer
     site.openssl("verify -CAfile own.crt -verify_hostname example.test own.crt");
     let (code, said) = site.pki("verify own.crt own.crt");
     assert!(code == 0 && said.contains("Warning: "), "{said}");
-    site.finds(
-        "own.crt bundle.pem",
-        "is signed by itself and not in the bundle",
-    );
+    site.finds("own.crt bundle.pem", "is self-signed and not in the bundle");
 }
 
 #[test]

@@ -21,7 +21,7 @@ pub(super) fn consumers(all: &[TopConsumers]) -> String {
 
 pub(super) fn messages(page: &MessagePage) -> String {
     let mut text = match page.messages.first() {
-        None => "No message matches\n".to_owned(),
+        None => "No matching messages\n".to_owned(),
         Some(oldest) if page.more => format!("For older messages: --until {}\n", oldest.time),
         Some(_) => String::new(),
     };

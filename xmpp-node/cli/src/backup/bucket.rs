@@ -42,18 +42,18 @@ const RETRIES: usize = 6;
 /// The variables are no `env` attributes of clap, which would take them for options that were given.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct StoreOptions {
-    /// URL of the S3-compatible store that has the bucket [env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL; default: the one of
-    /// AWS]. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from a workload identity. AWS_CA_BUNDLE
-    /// names a file with further CAs, and HTTPS_PROXY a proxy.
+    /// URL of the S3 endpoint [env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL; default: AWS]. Credentials are read from
+    /// AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from a workload identity. Set AWS_CA_BUNDLE to trust additional
+    /// CAs, and HTTPS_PROXY to use a proxy.
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
     /// Region of the bucket [env: AWS_REGION; default: us-east-1].
     #[arg(long)]
     region: Option<String>,
-    /// Put the bucket in front of the store's host name, not into the path [env: AWS_VIRTUAL_HOSTED_STYLE_REQUEST=true].
+    /// Use virtual-hosted-style URLs instead of path-style URLs [env: AWS_VIRTUAL_HOSTED_STYLE_REQUEST=true].
     #[arg(long)]
     virtual_host: bool,
-    /// Without other credentials, ask the metadata service of this EC2 instance or ECS task for those of its role [env:
+    /// If no other credentials are set, get them from the metadata service of this EC2 instance or ECS task [env:
     /// XMPP_BACKUP_INSTANCE_CREDENTIALS=true].
     #[arg(long)]
     instance_credentials: bool,
@@ -82,8 +82,8 @@ impl Bucket {
         // The library would panic at a header that it cannot write.
         if !region.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(Failure::refused(
-                format!("{region:?} is no region"),
-                "--region takes a name such as eu-central-1",
+                format!("{region:?} is not a valid region"),
+                "set --region to a name such as eu-central-1",
             ));
         }
         let settings = Settings {
@@ -108,10 +108,7 @@ impl Bucket {
         let builder = credentials::choose(builder, from_instance)?;
         let client = Client::new(settings, builder, RETRIES);
         client.map(Self).map_err(|error| {
-            Failure::refused(
-                error.to_string(),
-                "correct the variables that begin with AWS_",
-            )
+            Failure::refused(error.to_string(), "correct the AWS_* environment variables")
         })
     }
 
@@ -158,7 +155,7 @@ impl Bucket {
             }
             sent
         };
-        told("the backup is being sent", put).await
+        told("uploading the backup", put).await
     }
 
     /// Reads an object into a file.
@@ -183,7 +180,7 @@ impl Bucket {
             }
             Ok(())
         };
-        told("the backup is being fetched", read).await
+        told("downloading the backup", read).await
     }
 
     /// Removes an object.
@@ -205,7 +202,7 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
     let refused = |why: String| {
         Failure::refused(
             format!("AWS_CA_BUNDLE: {file}: {why}"),
-            "name a file with certificates in PEM",
+            "specify a file with PEM certificates",
         )
     };
     let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
@@ -216,8 +213,8 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
 fn store_url(endpoint: &str, bucket: &str, virtual_host: bool) -> Result<Url, Failure> {
     let refused = |why: &dyn std::fmt::Display| {
         Failure::refused(
-            format!("the URL of the store {why}"),
-            "--endpoint takes the URL of the store, such as https://s3.example.test:9000",
+            format!("the S3 endpoint URL {why}"),
+            "set --endpoint to a URL such as https://s3.example.test:9000",
         )
     };
     let mut url =
@@ -230,8 +227,8 @@ fn store_url(endpoint: &str, bucket: &str, virtual_host: bool) -> Result<Url, Fa
         .all(|byte| byte.is_ascii_alphanumeric() || b"-._:".contains(&byte))
     {
         return Err(Failure::refused(
-            format!("{bucket:?} is no name of a bucket"),
-            "write s3://BUCKET/FOLDER",
+            format!("{bucket:?} is not a valid bucket name"),
+            "use the form s3://BUCKET/PREFIX",
         ));
     }
     if virtual_host {
@@ -251,7 +248,7 @@ fn store_url(endpoint: &str, bucket: &str, virtual_host: bool) -> Result<Url, Fa
 fn path(key: &str) -> Result<Path, Failure> {
     Path::parse(key).map_err(|_| {
         Failure::Usage(format!(
-            "{key:?}: a folder in a bucket has no control characters"
+            "{key:?}: an S3 prefix must not contain control characters"
         ))
     })
 }

@@ -27,12 +27,14 @@ pub(super) fn given() -> Result<Option<DomainCa>, Warning> {
     let read = match VARIABLES.map(file) {
         [None, None] => return Ok(None),
         [Some(certificate), Some(key)] => backup::export_files(&certificate, &key),
-        _ => Err(anyhow::anyhow!("only one of its two files is named")),
+        _ => Err(anyhow::anyhow!(
+            "only one of the certificate and key files is specified"
+        )),
     };
     read.map(Some).map_err(|error| Warning {
         problem: format!("the backup lacks the domain CA: {error:#}"),
         fix: format!(
-            "let {} name its certificate and its key, in PEM",
+            "set {} to the PEM files of the CA's certificate and key",
             VARIABLES.join(" and ")
         ),
     })
@@ -65,7 +67,7 @@ pub(super) async fn extract(
     let Some(ca) = open(chosen.fetch().await?, with)?.contents.domain_ca else {
         return Err(Failure::refused(
             format!("{}: this backup has no domain CA", chosen.place),
-            "backups have it from release 0.4.0 on, if the cluster has a CA of its own",
+            "use a backup written by release 0.4.0 or later, of a cluster that generated its own CA",
         ));
     };
     let [certificate, key] = [DOMAIN_CA.certificate, DOMAIN_CA.key].map(|name| folder.join(name));
@@ -75,7 +77,7 @@ pub(super) async fn extract(
                 "{}: this file exists, and is never overwritten",
                 taken.display()
             ),
-            "name another folder",
+            "specify another directory",
         ));
     }
     fs::create_dir_all(folder).map_err(|error| local(folder, &error))?;

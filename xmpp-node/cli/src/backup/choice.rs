@@ -39,11 +39,11 @@ pub(super) fn choose<'a>(
         newest.sort_unstable_by(|a, b| b.cmp(a));
         doubts.push(Warning {
             problem: format!(
-                "backups of {} clusters are there, and the newest of each are {}",
+                "found backups of {} clusters; the newest backup of each: {}",
                 newest.len(),
                 dated::listed(&newest)
             ),
-            fix: "name one backup, or with --cluster the id that its name ends with; `xmpp backup show` tells what each contains"
+            fix: "name one backup, or pass --cluster with the ID at the end of its file name; `xmpp backup show` describes a backup"
                 .to_owned(),
         });
     }
@@ -51,11 +51,11 @@ pub(super) fn choose<'a>(
     if !future.is_empty() && all.len() > 1 {
         doubts.push(Warning {
             problem: format!(
-                "these backups have a date in the future, so it is unknown which one is the newest: {}",
+                "cannot determine the newest backup, because these have a date in the future: {}",
                 dated::listed(&future)
             ),
             fix: format!(
-                "name one backup; or set the clock of this machine, if {} UTC is wrong",
+                "name one backup, or correct this machine's clock if {} UTC is wrong",
                 now.shown()
             ),
         });

@@ -44,13 +44,13 @@ impl FromStr for Place {
                 // A URL cannot hold such keys.
                 let odd = |part: &str| matches!(part, "" | "." | "..");
                 if name.is_empty() || (!key.is_empty() && key.split('/').any(odd)) {
-                    return Err("must be s3://BUCKET or s3://BUCKET/FOLDER".to_owned());
+                    return Err("must be s3://BUCKET or s3://BUCKET/PREFIX".to_owned());
                 }
                 let (name, key) = (name.to_owned(), key.to_owned());
                 Ok(Self::Bucket { name, key })
             }
             Some((scheme, _)) => Err(format!(
-                "{scheme} is not supported, but s3 is; or use `-`, and a program that transfers standard input or output"
+                "{scheme} is not supported; use s3, or use `-` and pipe the backup through another program"
             )),
             None => Ok(Self::Path(text.into())),
         }
@@ -78,9 +78,10 @@ pub(super) struct Found {
 /// The backup that a command reads.
 #[derive(Debug, Args)]
 pub(super) struct Source {
-    /// The backup; for a folder or s3://BUCKET/FOLDER the newest one there; `-` for standard input.
+    /// Backup file, directory, s3://BUCKET/PREFIX, or `-` for standard input. Commands that read one backup select the
+    /// newest.
     pub(super) place: Place,
-    /// In a folder or bucket with backups of several clusters, take the newest one of the cluster with this id.
+    /// Consider only backups of the cluster with this ID, if the directory or bucket is shared by several clusters.
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
     #[command(flatten)]
@@ -128,7 +129,7 @@ impl Source {
             }
             place if self.cluster.is_some() => {
                 return Err(Failure::Usage(format!(
-                    "--cluster is for a folder or s3://BUCKET/FOLDER, and {place} is neither"
+                    "--cluster requires a directory or s3://BUCKET/PREFIX, but {place} is neither"
                 )));
             }
             place => (place.clone(), Vec::new()),
@@ -145,13 +146,13 @@ impl Source {
         match (choose(names, cluster, Timestamp::now()), cluster) {
             (Some(choice), _) => Ok((choice.name, choice.doubts)),
             (None, Some(id)) => Err(Failure::refused(
-                format!("{place}: no backup of cluster {id} is there"),
-                "without --cluster, `xmpp backup show` names the clusters that have backups there",
+                format!("{place}: no backup of cluster {id} was found"),
+                "run `xmpp backup list` without --cluster to see all backups",
             )),
             (None, None) => Err(Failure::refused(
-                format!("{place}: no backup is there"),
+                format!("{place}: no backup was found"),
                 format!(
-                    "name the folder that `xmpp backup` wrote to, or one backup, whose name ends with {}",
+                    "specify the directory that `xmpp backup` wrote to, or a backup file whose name ends with {}",
                     dated::AFTER
                 ),
             )),
@@ -202,10 +203,10 @@ pub(super) fn in_folder(folder: &str, name: &str) -> String {
 pub(super) fn scratch(error: &io::Error) -> Failure {
     Failure::refused(
         format!(
-            "{}: a backup passes through this folder on its way: {error}",
+            "{}: cannot store a temporary copy of the backup in this directory: {error}",
             std::env::temp_dir().display()
         ),
-        "make room there, or let TMPDIR name another folder",
+        "free disk space, or set TMPDIR to another directory",
     )
 }
 

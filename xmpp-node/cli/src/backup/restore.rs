@@ -31,10 +31,10 @@ const LOOK: Duration = Duration::from_millis(100);
 pub(crate) struct RestoreCommand {
     #[command(flatten)]
     source: Source,
-    /// Id of the new cluster [default: a random id].
+    /// ID of the new cluster [default: a random ID].
     #[arg(long, value_parser = cluster_id)]
     id: Option<String>,
-    /// Keep the domain CA of this node, and leave out that of the backup, for example because its key was stolen.
+    /// Keep this node's domain CA instead of restoring the CA from the backup, for example after its key was stolen.
     #[arg(long)]
     new_ca: bool,
     #[command(flatten)]
@@ -60,8 +60,8 @@ impl RestoreCommand {
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {
             return Err(Failure::refused(
-                "this node has data, which is never overwritten",
-                "restore on an empty node; xmpp rescue <file> saves the stanzas of this one, and xmpp reset empties it",
+                "this node already has data, which is never overwritten",
+                "restore on an empty node; to empty this node, save its queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
             ));
         }
         let chosen = self.source.choose().await?;
@@ -77,7 +77,7 @@ impl RestoreCommand {
             mut line,
         } = open(chosen.fetch().await?, &self.open)?;
         step(format_args!(
-            "the backup of {} was made at {} UTC",
+            "the backup of {} was created at {} UTC",
             contents.label.domain,
             contents.label.made.shown()
         ));
@@ -99,7 +99,7 @@ impl RestoreCommand {
             Ok(())
         });
         let restored = told(
-            "the node reads the backup",
+            "restoring the backup",
             client.restore(pieces, self.id.as_deref()),
         )
         .await;
@@ -122,7 +122,7 @@ impl RestoreCommand {
         shown.place = Some(chosen.place.to_string());
         shown.report();
         let text = format!(
-            "{}{}{}Success: this node is the first member of cluster {id}, with everything in the backup; next, {next}\n",
+            "{}{}{}Success: this node is the first member of cluster {id}, restored from the backup; next, {next}\n",
             shown.place_line(),
             shown.text(),
             ca.map(Outcome::line).unwrap_or_default()
@@ -144,11 +144,11 @@ pub(crate) async fn begun(client: &AdminClient) -> Result<String, Failure> {
             sleep(LOOK).await;
         }
     };
-    let begun = told("the node starts again", timeout(START, leads)).await;
+    let begun = told("waiting for the node to restart", timeout(START, leads)).await;
     begun.map_err(|_| {
         Failure::refused(
-            "the node has not begun its cluster yet",
-            "xmpp status, and the node's log, say what keeps it",
+            "the node has not initialized the cluster yet",
+            "check `xmpp status` and the node's log for the cause",
         )
     })
 }

@@ -22,10 +22,10 @@ const MAX_IDENTITY_BYTES: u64 = 64 * 1024;
 
 #[derive(Debug, Args)]
 pub(super) struct SealWith {
-    /// Public key that the backup is sealed for, `age1..`: who makes the backup cannot read it then. Repeat it for several.
+    /// Encrypt the backup to this public key (`age1..`), so that only the private key can decrypt it. Can be repeated.
     #[arg(long, value_name = "KEY", conflicts_with = "passphrase_file")]
     recipient: Vec<Recipient>,
-    /// File with the passphrase, `-` for standard input [env: XMPP_BACKUP_PASSPHRASE holds it; default: ask for it].
+    /// File with the passphrase, or `-` for standard input [default: the value of XMPP_BACKUP_PASSPHRASE, or a prompt].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -40,12 +40,10 @@ impl SealWith {
             Some(passphrase) => passphrase,
             None => {
                 let first = asked("Passphrase for the backup")?;
-                match asked("The same again")? == first {
+                match asked("Repeat the passphrase")? == first {
                     true => first,
                     false => {
-                        return Err(Failure::Usage(
-                            "the passphrases are not the same".to_owned(),
-                        ));
+                        return Err(Failure::Usage("the passphrases do not match".to_owned()));
                     }
                 }
             }
@@ -56,10 +54,10 @@ impl SealWith {
 
 #[derive(Debug, Args)]
 pub(super) struct OpenWith {
-    /// File with the private key that opens the backup.
+    /// File with the private key that decrypts the backup.
     #[arg(long, value_name = "FILE", conflicts_with = "passphrase_file")]
     identity: Option<PathBuf>,
-    /// File with the passphrase, `-` for standard input [env: XMPP_BACKUP_PASSPHRASE holds it; default: ask for it].
+    /// File with the passphrase, or `-` for standard input [default: the value of XMPP_BACKUP_PASSPHRASE, or a prompt].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -88,7 +86,7 @@ impl OpenWith {
             Some(passphrase) => passphrase,
             None if kind == Kind::Recipients => {
                 return Err(Failure::Usage(
-                    "the backup was sealed for a key: name the file of the private key by --identity".to_owned(),
+                    "the backup is encrypted to a public key: specify the private key file with --identity".to_owned(),
                 ));
             }
             None => asked("Passphrase of the backup")?,
@@ -104,7 +102,7 @@ fn given(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
     match std::env::var(VARIABLE) {
         Ok(passphrase) if !passphrase.is_empty() => Ok(Some(Secret::new(passphrase))),
         Err(std::env::VarError::NotUnicode(_)) => {
-            Err(Failure::Usage(format!("{VARIABLE}: is no text in UTF-8")))
+            Err(Failure::Usage(format!("{VARIABLE}: is not valid UTF-8")))
         }
         _ => Ok(None),
     }
@@ -113,7 +111,7 @@ fn given(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
 fn asked(question: &str) -> Result<Secret, Failure> {
     if !std::io::stdin().is_terminal() {
         return Err(Failure::Usage(format!(
-            "a backup needs a passphrase: --passphrase-file or {VARIABLE} gives it where nobody can type it"
+            "a passphrase is required: without a terminal, use --passphrase-file or {VARIABLE}"
         )));
     }
     prompt::secret(None, question)

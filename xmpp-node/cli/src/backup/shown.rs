@@ -99,7 +99,7 @@ impl Shown {
         } = &self.label;
         // Anybody who can write the file can put anything into the label.
         let mut text = format!(
-            "Made   : {} UTC\nDomain : {}\nLevel  : {level}\nRelease: {}\n",
+            "Created: {} UTC\nDomain : {}\nLevel  : {level}\nRelease: {}\n",
             made.shown(),
             printable(domain),
             printable(release)
@@ -137,7 +137,7 @@ impl Shown {
         if let Err(error) = std::fs::write(&file, self.line()) {
             self.warnings.push(Warning {
                 problem: format!("{REPORT}: {}: {error}", file.display()),
-                fix: "name a file that this user may write".to_owned(),
+                fix: "specify a file that this user can write".to_owned(),
             });
         }
     }
@@ -147,7 +147,7 @@ impl Shown {
         let note = match backend {
             StoreBackend::Sqlite => "",
             StoreBackend::Postgresql => {
-                ", which a restore puts into SQLite and never into that database"
+                ", which are restored into SQLite, never into that database"
             }
         };
         Some(format!(
@@ -158,7 +158,7 @@ impl Shown {
 
     fn line(&self) -> String {
         let place = self.place.as_deref().unwrap_or_default();
-        let mut line = format!("{place}, made at {} UTC", self.label.made.shown());
+        let mut line = format!("{place}, created at {} UTC", self.label.made.shown());
         if let Some(inside) = &self.inside {
             line += &format!(
                 " by cluster {}, has {} bridge(s), {} user(s) and {} waiting stanza(s)",

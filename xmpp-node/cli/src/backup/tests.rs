@@ -154,9 +154,9 @@ async fn a_folder_keeps_the_newest_backups_and_all_other_files() {
     assert!(newest.contains("Waiting: 7"), "{newest}");
 
     for (line, why) in [
-        ("backup --keep 2 AT/file", "--keep is for a folder"),
+        ("backup --keep 2 AT/file", "--keep requires a directory"),
         ("backup AT/missing/", "AT/missing/"),
-        ("backup show AT", "no backup is there"),
+        ("backup show AT", "no backup was found"),
     ] {
         let refused = xmpp(&dir, &named(line)).await;
         let refused = refused.expect_err(line).print(crate::Output::Text);
@@ -218,7 +218,7 @@ async fn show_says_which_backup_it_took_and_which_other_cluster_is_there() {
     assert!(!shown.contains("Warning: "), "{shown}");
     for (line, why) in [
         (format!("{show} --cluster x"), "no backup of cluster x"),
-        (format!("{show}/{lost} --cluster x"), "is for a folder"),
+        (format!("{show}/{lost} --cluster x"), "requires a directory"),
     ] {
         let refused = xmpp(&dir, &line).await;
         let refused = refused.expect_err(why).print(crate::Output::Text);
@@ -254,10 +254,10 @@ async fn a_link_is_written_through_and_nothing_but_a_regular_file_is_replaced() 
 
     for (place, why) in [
         ("dangling", "does not exist"),
-        ("pipe", "no regular file"),
-        ("to-pipe", "no regular file"),
-        ("socket", "no regular file"),
-        ("nas", "no regular file"),
+        ("pipe", "not a regular file"),
+        ("to-pipe", "not a regular file"),
+        ("socket", "not a regular file"),
+        ("nas", "not a regular file"),
     ] {
         let refused = xmpp(&dir, &backup("", &at(place))).await;
         let refused = refused.expect_err(place).print(crate::Output::Text);

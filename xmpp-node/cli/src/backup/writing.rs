@@ -45,11 +45,11 @@ impl Written {
         let (made, now) = (contents.label.made, Timestamp::now());
         let ahead = (made > dated::horizon(now)).then(|| Warning {
             problem: format!(
-                "the node has dated this backup {} UTC, which is in the future: here it is {} UTC",
+                "the node dated this backup {} UTC, which is in the future: this machine's time is {} UTC",
                 made.shown(),
                 now.shown()
             ),
-            fix: "set the clock that is wrong; a time service such as chrony keeps it right"
+            fix: "correct the wrong clock, and synchronize it with a time service such as chrony"
                 .to_owned(),
         });
         let lacks_ca = ca::given().err().filter(|_| contents.domain_ca.is_none());
@@ -72,10 +72,10 @@ impl Written {
         if !others.later.is_empty() {
             self.warnings.push(Warning {
                 problem: format!(
-                    "backups of this cluster have a later date than the new one, so --keep neither counts nor removes them: {}",
+                    "--keep ignores these backups, because they have a later date than the new one: {}",
                     dated::listed(&others.later)
                 ),
-                fix: "if the node's clock is wrong now, set it; if it was wrong then, remove those backups"
+                fix: "check the node's clock; if it is correct, delete the backups with the wrong dates"
                     .to_owned(),
             });
         }
@@ -110,7 +110,7 @@ pub(super) async fn write(
         Place::Path(path) if path.is_dir() => into_folder(client, path, keep, seal).await?,
         Place::Bucket { key, .. } if key.ends_with(dated::AFTER) => {
             return Err(Failure::Usage(format!(
-                "{place}: name a folder, in which the backup gets a name with its time"
+                "{place}: specify only a prefix; the backup gets a timestamped name automatically"
             )));
         }
         Place::Bucket { name, key } => {
@@ -119,14 +119,14 @@ pub(super) async fn write(
         }
         Place::Stream | Place::Path(_) if keep.is_some() => {
             return Err(Failure::Usage(format!(
-                "--keep is for a folder or s3://BUCKET/FOLDER, and {place} is neither"
+                "--keep requires a directory or s3://BUCKET/PREFIX, but {place} is neither"
             )));
         }
         Place::Path(path) => into_file(client, path, seal).await?,
         Place::Stream => {
             if io::stdout().is_terminal() {
                 return Err(Failure::Usage(
-                    "a backup is no text for a terminal: name a file, or redirect the output"
+                    "cannot write a backup to a terminal: specify a file, or redirect the output"
                         .to_owned(),
                 ));
             }
@@ -178,7 +178,7 @@ fn followed(path: &Path) -> Result<PathBuf, Failure> {
         // Its target may be a disk that is not mounted, and a backup in the mount point would be on the wrong disk.
         Err(_) if path.is_symlink() => Err(Failure::refused(
             format!("{}: the target of this link does not exist", path.display()),
-            "mount the disk that it leads to, or name the target itself",
+            "mount the disk that the link points to, or specify the target path directly",
         )),
         Err(_) => Ok(path.to_owned()),
     }
@@ -196,10 +196,10 @@ fn is_other_file(path: &Path) -> bool {
 fn no_regular_file(path: &Path) -> Failure {
     Failure::refused(
         format!(
-            "{}: this is no regular file, and a backup never replaces it",
+            "{}: this is not a regular file, so it is not replaced",
             path.display()
         ),
-        "name a file or a folder; for a pipe or a device, name `-` and redirect the output",
+        "specify a file or directory; for a pipe or device, use `-` and redirect the output",
     )
 }
 
@@ -365,7 +365,7 @@ async fn sealed<W: Write>(
         };
         Ok(())
     };
-    told("the backup is being written", client.backup(take)).await?;
+    told("writing the backup", client.backup(take)).await?;
     match now {
         Now::Rest(contents, out) => Ok((contents, out.finish().map_err(failed)?)),
         Now::First(..) | Now::Failed => Err(odd()),
@@ -374,7 +374,7 @@ async fn sealed<W: Write>(
 
 fn odd() -> Unwritten {
     Failure::Local(
-        "what the node sent is no backup: use the `xmpp` command of its release".to_owned(),
+        "the node sent an invalid backup: use the `xmpp` command of the node's release".to_owned(),
     )
     .into()
 }

@@ -65,7 +65,7 @@ fn read(key: &str, file: &str, path: &Path) -> Result<Vec<CertificateFacts>, Str
     let certificates = pem::certificates(&content).map_err(|fault| fault.to_string())?;
     for certificate in certificates.into_iter().take(MAX_CERTIFICATES) {
         let (_, parsed) = X509Certificate::from_der(&certificate)
-            .map_err(|_| "holds a malformed certificate".to_owned())?;
+            .map_err(|_| "contains a malformed certificate".to_owned())?;
         let names = parsed.subject_alternative_name().ok().flatten();
         let names = names.map(|names| names.value.general_names.iter().map(name).collect());
         facts.push(CertificateFacts {

@@ -31,7 +31,10 @@ pub fn tail(path: &Path) -> io::Result<Tail> {
     let mut bytes = Vec::new();
     file.take(most).read_to_end(&mut bytes)?;
     if bytes.contains(&0) {
-        let error = format!("{}: is no text, so not what the node says", path.display());
+        let error = format!(
+            "{}: is not a text file, so it cannot be the node's log",
+            path.display()
+        );
         return Err(io::Error::new(io::ErrorKind::InvalidData, error));
     }
     Ok(end(path.display().to_string(), &bytes, truncated))
@@ -216,7 +219,7 @@ mod tests {
         std::fs::write(&path, b"\x01\0\0\0<message><body>private</body></message>")
             .expect("written");
         let error = tail(&path).expect_err("a segment of the replicated log");
-        assert!(error.to_string().contains("is no text"), "{error}");
+        assert!(error.to_string().contains("is not a text file"), "{error}");
         assert!(tail(dir.path()).is_err(), "nor is a directory");
     }
 }

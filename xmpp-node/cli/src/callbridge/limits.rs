@@ -23,16 +23,16 @@ pub(crate) struct Set {
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitOptions {
-    /// Stanzas that it may send per second; more must wait.
+    /// Maximum number of stanzas that the bridge can send per second. Excess traffic is delayed.
     #[arg(long, value_name = "N")]
     stanzas_per_second: Option<u32>,
-    /// Bytes that it may send per second; more must wait.
+    /// Maximum number of bytes that the bridge can send per second. Excess traffic is delayed.
     #[arg(long, value_name = "N")]
     bytes_per_second: Option<u64>,
-    /// Stanzas that may wait for it.
+    /// Maximum number of stanzas queued for the bridge.
     #[arg(long, value_name = "N")]
     queue_stanzas: Option<u32>,
-    /// Bytes that may wait for it.
+    /// Maximum number of bytes queued for the bridge.
     #[arg(long, value_name = "N")]
     queue_bytes: Option<u64>,
 }
@@ -97,7 +97,7 @@ pub(super) async fn limits_after(
     };
     if named.is_empty() {
         let warning = format!(
-            "Without an option, {name} loses all its limits: {}",
+            "No option was given, so all limits of {name} will be removed: {}",
             bounds(&present)
         );
         return confirm::reset_of_settings(&warning, present.is_empty()).map(|()| named);
@@ -115,8 +115,8 @@ pub(super) fn bounds(limits: &BridgeLimits) -> String {
     let bounds = [
         bound(limits.stanzas_per_second.map(u64::from), "stanzas/s"),
         bound(limits.bytes_per_second, "bytes/s"),
-        bound(limits.queue_stanzas.map(u64::from), "stanzas waiting"),
-        bound(limits.queue_bytes, "bytes waiting"),
+        bound(limits.queue_stanzas.map(u64::from), "queued stanzas"),
+        bound(limits.queue_bytes, "queued bytes"),
     ];
     bounds.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

@@ -10,19 +10,19 @@ use crate::{Failure, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Switch these services off.
+    /// Services to disable.
     #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
     without: Vec<Service>,
-    /// Switch these services on again.
+    /// Services to enable.
     #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
     with: Vec<Service>,
-    /// Erase archived messages after so many days, or `never` [at first: never].
+    /// Retention of archived messages in days, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
-    /// What one user may add to the store in a day, without the content of files, or `default`: 100MiB.
+    /// Maximum data that a user can store per day, excluding file contents. The value `default` means 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
-    /// Do not ask at a terminal before a shorter retention erases messages or files.
+    /// Skip the confirmation prompt when a shorter retention erases messages or files.
     #[arg(long)]
     pub(super) yes: bool,
     #[command(flatten, next_help_heading = "Files")]
@@ -31,58 +31,58 @@ pub(crate) struct Options {
 
 #[derive(Debug, Default, PartialEq, Args)]
 struct Files {
-    /// URL at which clients reach the port for browsers of any node, such as `https://chat.example.test:5443`. Files need it.
+    /// Public URL of the HTTPS port, such as `https://chat.example.test:5443`. Required for file uploads.
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
-    /// The largest file, or `default`: 10MiB, with a bucket 1GiB.
+    /// Maximum file size. The value `default` means 10MiB, or 1GiB with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     file_bytes: Option<Setting<u64>>,
-    /// What one user may upload in a day, or `default`: ten of the largest files.
+    /// Upload quota per user and day. The value `default` means ten times the maximum file size.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     daily_bytes: Option<Setting<u64>>,
-    /// What all files may take together, or `default`: 4GiB, with a bucket no limit.
+    /// Maximum total size of all files. The value `default` means 4GiB, or unlimited with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
-    /// Erase files after so many days [at first: 30].
+    /// Retention of files in days [default: 30].
     #[arg(long, value_name = "DAYS")]
     file_days: Option<u32>,
-    /// Put new files into this bucket of S3.
+    /// Store new files in this S3 bucket.
     #[arg(long, value_name = "NAME")]
     bucket: Option<String>,
-    /// URL of the bucket's service, which clients must reach too.
+    /// URL of the S3 endpoint. Both nodes and clients must be able to reach it.
     #[arg(long, value_name = "URL")]
     bucket_endpoint: Option<String>,
-    /// Region of the bucket [at first: us-east-1].
+    /// Region of the bucket [default: us-east-1].
     #[arg(long, value_name = "REGION")]
     bucket_region: Option<String>,
-    /// Folder in the bucket, such as chat/files, or '' for none.
+    /// Key prefix in the bucket, such as chat/files, or '' for none.
     #[arg(long, value_name = "FOLDER")]
     bucket_prefix: Option<String>,
-    /// PEM file with the CA of the endpoint, if the systems of the nodes do not trust it, or '' for none.
+    /// PEM file with the CA of the S3 endpoint, if it is not in the nodes' system trust store, or '' for none.
     #[arg(long, value_name = "FILE")]
     bucket_ca_file: Option<String>,
-    /// Id of the access key.
+    /// S3 access key ID.
     #[arg(long, value_name = "ID", requires = "bucket_secret_file")]
     bucket_key_id: Option<String>,
     /// File with the secret access key, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     bucket_secret_file: Option<PathBuf>,
-    /// Put new files into the store again.
+    /// Store new files in the database instead of the S3 bucket.
     #[arg(long, conflicts_with_all = ["bucket", "bucket_endpoint", "bucket_region", "bucket_prefix", "bucket_ca_file", "bucket_key_id", "bucket_secret_file"])]
     no_bucket: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Service {
-    /// History of users and rooms (XEP-0313).
+    /// Message history for users and rooms (XEP-0313).
     Archive,
     /// OMEMO, avatars, vCards and bookmarks (XEP-0163).
     Pep,
-    /// Files (XEP-0363).
+    /// File uploads (XEP-0363).
     Upload,
     /// Push notifications (XEP-0357).
     Push,
-    /// Users change their own passwords (XEP-0077).
+    /// Password changes by users (XEP-0077).
     PasswordChange,
 }
 
@@ -97,7 +97,7 @@ impl Options {
         if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
             let name = both.to_possible_value().unwrap_or_default();
             return Err(Failure::Usage(format!(
-                "--with and --without both name {}",
+                "{} is listed in both --with and --without",
                 name.get_name()
             )));
         }
@@ -126,7 +126,7 @@ impl Options {
         chat.upload = match (self.without.contains(&Service::Upload), names_files) {
             (true, true) => {
                 return Err(Failure::Usage(
-                    "--without upload contradicts the options for files".to_owned(),
+                    "--without upload cannot be combined with upload options".to_owned(),
                 ));
             }
             (true, false) => None,
@@ -143,7 +143,7 @@ impl Files {
         let url = self.upload_url.unwrap_or(before.url);
         if url.is_empty() {
             return Err(Failure::Usage(
-                "files need --upload-url, such as https://chat.example.test:5443".to_owned(),
+                "file uploads need --upload-url, such as https://chat.example.test:5443".to_owned(),
             ));
         }
         Ok(Upload {
@@ -228,7 +228,7 @@ pub(super) fn is_off(chat: &Chat) -> bool {
 fn days(text: &str) -> Result<Setting<u32>, &'static str> {
     let days = (text != "never").then(|| text.parse()).transpose();
     days.map(Setting)
-        .map_err(|_| "it must be a number of days, or `never`")
+        .map_err(|_| "must be a number of days, or `never`")
 }
 
 fn size(text: &str) -> Result<Setting<u64>, &'static str> {
@@ -236,7 +236,7 @@ fn size(text: &str) -> Result<Setting<u64>, &'static str> {
         .then(|| text.parse::<ByteSize>())
         .transpose();
     size.map(|size| Setting(size.map(|it| it.0)))
-        .map_err(|_| "it must be a size such as 50MiB, or `default`")
+        .map_err(|_| "must be a size such as 50MiB, or `default`")
 }
 
 #[cfg(test)]
@@ -327,10 +327,10 @@ mod tests {
     #[test]
     fn options_that_contradict_each_other_or_lack_another_are_named() {
         for (options, fault) in [
-            ("--with pep --without pep", "both name pep"),
+            ("--with pep --without pep", "pep is listed in both"),
             ("--with upload", "need --upload-url"),
             ("--file-days 3", "need --upload-url"),
-            ("--without upload --file-days 3", "contradicts"),
+            ("--without upload --file-days 3", "cannot be combined"),
             (
                 "--upload-url https://a.test --bucket b",
                 "needs --bucket-endpoint",

@@ -60,16 +60,16 @@ impl Shown {
     pub(super) fn text(&self) -> String {
         let switch = |is_on, text: &str| if is_on { text } else { "off" }.to_owned();
         let kept = self.chat.archive_days.map_or_else(
-            || "on, messages stay for ever".to_owned(),
-            |days| format!("on, messages stay for {}", self::days(days)),
+            || "on, messages are kept forever".to_owned(),
+            |days| format!("on, messages are kept for {}", self::days(days)),
         );
         let quota = self
             .chat
             .archive_daily_bytes
-            .map(|it| format!(", {} from a user in a day", ByteSize(it)));
+            .map(|it| format!(", {} per user per day", ByteSize(it)));
         let disabled = self.disabled_upload.as_ref().map_or_else(
             || "off".to_owned(),
-            |it| format!("off, stored files stay for {}", days(it.days)),
+            |it| format!("off, stored files are kept for {}", days(it.days)),
         );
         let rows = [
             (
@@ -138,20 +138,20 @@ fn upload(upload: &Upload) -> String {
                 .as_ref()
                 .map(|it| format!("/{it}"))
                 .unwrap_or_default();
-            format!("the bucket {}{folder} of {}", it.name, it.endpoint)
+            format!("the S3 bucket {}{folder} at {}", it.name, it.endpoint)
         },
     );
     let limits = [
-        (upload.file_bytes, "for a file"),
-        (upload.daily_bytes, "for a user in a day"),
-        (upload.total_bytes, "in all"),
+        (upload.file_bytes, "per file"),
+        (upload.daily_bytes, "per user per day"),
+        (upload.total_bytes, "in total"),
     ];
     let limits: String = limits
         .into_iter()
         .filter_map(|(bytes, what)| Some(format!(", {} {what}", ByteSize(bytes?))))
         .collect();
     format!(
-        "on, at {}/upload, files stay in {place} for {}{limits}",
+        "on, at {}/upload, files are kept in {place} for {}{limits}",
         upload.url.trim_end_matches('/'),
         days(upload.days)
     )

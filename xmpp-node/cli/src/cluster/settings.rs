@@ -9,23 +9,23 @@ use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitArguments {
-    /// Stanzas that may wait for one session.
+    /// Maximum number of stanzas queued per session.
     #[arg(long, value_name = "COUNT")]
     session_queue_stanzas: Option<usize>,
-    /// Bytes that may wait for one session, such as 32MiB.
+    /// Maximum queue size per session, such as 32MiB.
     #[arg(long, value_name = "SIZE")]
     session_queue_bytes: Option<ByteSize>,
-    /// Bytes that may wait for all sessions together.
+    /// Maximum total size of all session queues.
     #[arg(long, value_name = "SIZE")]
     state_bytes: Option<ByteSize>,
-    /// Bytes that a module may store, such as roster=1GiB, or roster=default.
+    /// Storage budget of a module, such as roster=1GiB or roster=default.
     #[arg(long, value_name = "MODULE=SIZE", value_parser = budget)]
     budget: Vec<(String, Option<u64>)>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ContactArguments {
-    /// Replace the addresses of a purpose, such as admin=mailto:admin@example.test; `admin=` removes them.
+    /// Set the contact addresses for a purpose, such as admin=mailto:admin@example.test. An empty value removes them.
     #[arg(long, value_name = "PURPOSE=URI", value_parser = pair)]
     set: Vec<(String, String)>,
 }
@@ -121,9 +121,7 @@ async fn show(client: &AdminClient, request: Request, output: Output) -> Result<
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text
-        .split_once('=')
-        .ok_or("it needs a name, '=' and a value")?;
+    let (name, value) = text.split_once('=').ok_or("must be NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 

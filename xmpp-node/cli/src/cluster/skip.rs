@@ -21,9 +21,9 @@ const POLL: Duration = Duration::from_millis(100);
 /// Arguments of `xmpp cluster skip`.
 #[derive(Debug, Args)]
 pub(crate) struct SkipArguments {
-    /// The step that the halted node names, such as 1234.2.
+    /// Step reported by the halted node, such as 1234.2.
     step: String,
-    /// Skip it although no majority of the members answers, before `xmpp cluster recover`.
+    /// Skip the step even if a majority of the members is unreachable. Use this before `xmpp cluster recover`.
     #[arg(long)]
     force: bool,
 }
@@ -38,7 +38,7 @@ impl SkipArguments {
         if process::holder(home)?.is_none() {
             return Err(Failure::refused(
                 "the node is not running",
-                "start it, and run the command again when it is halted",
+                "start the node, and run the command again after it halts",
             ));
         }
         let dir = home.state()?;
@@ -75,7 +75,7 @@ impl SkipArguments {
                     let text = format!("step {} is skipped, but the node is not ready", fault.id);
                     return Err(Failure::refused(
                         text,
-                        "run xmpp status on each member: it may still be starting, or be halted at a further step",
+                        "run `xmpp status` on each member: a member may still be starting, or be halted at a later step",
                     ));
                 }
                 sleep(POLL).await;
@@ -85,7 +85,7 @@ impl SkipArguments {
         told("waiting until the node has restarted", restart).await?;
         Answer::of(output, &fault, || {
             let next = match needs_recovery {
-                true => "; next: start the other members, or xmpp cluster recover",
+                true => "; next, start the other members or run `xmpp cluster recover`",
                 false => ", and the cluster is ready",
             };
             format!("Success: step {} is skipped{next}\n", fault.id)
@@ -96,7 +96,7 @@ impl SkipArguments {
         let halt = halt.ok_or_else(|| {
             Failure::refused(
                 "this node is not halted",
-                "run the command on a member whose xmpp status names a step",
+                "run the command on a member where `xmpp status` reports a halted step",
             )
         })?;
         let fault = &halt.fault;
@@ -111,11 +111,11 @@ impl SkipArguments {
                     fault.id
                 ),
                 format!(
-                    "this node retries it every 30 seconds; if it still fails, run the same release as {member}, or replace this member"
+                    "this node retries the step every 30 seconds; if it still fails, run the same release as {member}, or replace this member"
                 ),
             )),
             Verdict::NoMajority if !self.force => Err(Failure::refused(
-                "no majority of the members answers, so it is unknown whether they have applied the step",
+                "cannot check whether other members have applied the step, because no majority is reachable",
                 "start the other members; if they are lost, add --force and then run xmpp cluster recover",
             )),
             Verdict::Safe | Verdict::NoMajority => Ok(halt),

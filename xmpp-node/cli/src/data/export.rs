@@ -20,14 +20,14 @@ const NAME_BYTES: usize = 255;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportArguments {
-    /// A new folder, which gets a file for each user as Prosody reads it; or one new file, whose name ends with .xml; or `-` for standard
+    /// Destination: a new directory (one file per user, readable by Prosody), a new .xml file, or `-` for standard
     /// output.
     #[arg(value_name = "TARGET")]
     target: PathBuf,
-    /// Export only this user, by name or address. You can repeat the option.
+    /// Export only this user, by name or address. Can be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "domain")]
     user: Vec<String>,
-    /// Export only this domain of users or of rooms. You can repeat the option.
+    /// Export only this user domain or room domain. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
 }
@@ -69,7 +69,7 @@ impl ExportArguments {
         }
         if self.target.symlink_metadata().is_ok() {
             return Err(Failure::Usage(format!(
-                "{} exists: give a new name",
+                "{} already exists: specify a new name",
                 self.target.display()
             )));
         }
@@ -98,11 +98,11 @@ impl ExportArguments {
         let but = if left_out.0.is_empty() {
             ""
         } else {
-            " except what is left out"
+            " (except the entries left out)"
         };
         let text = || {
             format!(
-                "{}{}Success: {} has all this{but}, and the keys of passwords. Keep it secret.\n",
+                "{}{}Success: exported the data to {}{but}. The export contains password hashes, so keep it secret.\n",
                 found.text(),
                 section("Left out", &left_out),
                 self.target.display()
@@ -161,7 +161,7 @@ impl ExportArguments {
         }
         match export.found.0.is_empty() {
             true => Err(Failure::Usage(
-                "there are no such users and no such persistent rooms".to_owned(),
+                "no matching users or persistent rooms were found".to_owned(),
             )),
             false => Ok(()),
         }
@@ -264,6 +264,6 @@ fn document(path: &Path) -> io::Result<Document> {
 fn failed(error: io::Error) -> Failure {
     Failure::refused(
         format!("the export cannot be written: {error}"),
-        "give a place that you may write to, and that has enough space",
+        "specify a writable location with enough free space",
     )
 }

@@ -19,23 +19,24 @@ use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArguments {
-    /// A file or folder of XEP-0227; Prosody's data folder or file of groups; ejabberd's dump, its file of SQLite, or the text of pg_dump or
-    /// mysqldump. It may be packed by tar or gzip, and `-` is standard input. Several are merged.
+    /// Data to import: an XEP-0227 file or directory, a Prosody data directory or groups file, or an ejabberd dump,
+    /// SQLite file, or pg_dump or mysqldump output. tar and gzip archives are accepted, and `-` is standard input.
+    /// Multiple sources are merged.
     #[arg(value_name = "SOURCE", required = true)]
     sources: Vec<PathBuf>,
-    /// Say what would be taken, what not, and what must be done first; change nothing.
+    /// Report the data that would be imported or skipped, and any required steps, without changing anything.
     #[arg(long)]
     dry_run: bool,
-    /// Import only this domain of users or of rooms. You can repeat the option.
+    /// Import only this user domain or room domain. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
-    /// The domain of the users in a database of ejabberd that has no column `server_host`.
+    /// Domain of the users in an ejabberd database without a `server_host` column.
     #[arg(long, value_name = "DOMAIN")]
     database_domain: Option<String>,
-    /// Import what the cluster can take, although a domain, a service or space is missing for the rest.
+    /// Import as much as possible, and skip data for which a domain, a service or space is missing.
     #[arg(long)]
     force: bool,
-    /// The folder for temporary files, which take about as much space as the source [default: TMPDIR, or /tmp].
+    /// Directory for temporary files, which need about as much space as the source [default: TMPDIR, or /tmp].
     #[arg(long, value_name = "DIR")]
     temp_dir: Option<PathBuf>,
 }
@@ -84,7 +85,7 @@ impl ImportArguments {
             if !report.steps.is_empty() && !self.force {
                 let steps = steps_text(&report.steps);
                 return Err(Failure::Usage(format!(
-                    "nothing was imported, since the cluster cannot take all of it. Do this first:\n{steps}"
+                    "nothing was imported, because the cluster is not ready for all of the data. Do this first:\n{steps}"
                 )));
             }
             import(client, &source, &mut report, output).await;
@@ -128,7 +129,7 @@ impl ImportArguments {
             .find(|it| !domains.contains_key(&it.to_lowercase()))
         {
             Some(domain) => Err(Failure::Usage(format!(
-                "--domain: the source has nothing of {domain}; a dry run without it lists the domains"
+                "--domain: the source has no data for {domain}; a dry run without --domain lists the available domains"
             ))),
             None if domains.is_empty() => Err(Failure::Usage(
                 "the source has no users and no rooms".to_owned(),
@@ -217,7 +218,7 @@ async fn missing_domains(
         };
         steps.push(Step {
             why: format!(
-                "{domain} is not served here. Choose the others by --domain, or add it{how}"
+                "{domain} is not served by this cluster. Select other domains with --domain, or add this domain{how}"
             ),
             fix,
         });
@@ -240,7 +241,7 @@ async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<
         .map(|it| it.0)
         .collect();
     let why = format!(
-        "The source has {}, whose service is off",
+        "The source has {}, but the required service is disabled",
         lacking.join(" and ")
     );
     Ok((!lacking.is_empty()).then(|| Step {
@@ -257,7 +258,7 @@ fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
     if let Some((free, most)) = totals.user_space.filter(|it| it.0 < totals.new_users) {
         let needed = most - free + totals.new_users;
         steps.push(Step {
-            why: format!("There will be {needed} users, and clients.users is {most}"),
+            why: format!("There will be {needed} users, but clients.users is {most}"),
             fix: format!(
                 "set clients.users to {} in node.toml on every node, and restart the nodes",
                 (needed + needed / 4).min(1_000_000)
@@ -275,7 +276,7 @@ fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
         };
         if needed > limit {
             let why = format!(
-                "{name} needs about {} MiB, and may have {} MiB",
+                "{name} needs about {} MiB, but is limited to {} MiB",
                 needed.div_ceil(1 << 20),
                 limit >> 20
             );

@@ -16,18 +16,18 @@ pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
         RecordData::Room(_) => ("rooms", 1),
         RecordData::Contacts(it) => ("contacts and requests", it.len()),
         RecordData::Blocked(it) => ("blocked addresses", it.len()),
-        RecordData::Private(_) => ("elements of private storage", 1),
+        RecordData::Private(_) => ("private storage elements", 1),
         RecordData::Vcard(_) => (VCARDS, 1),
         RecordData::Node(it) => (ITEMS, it.items.len()),
-        RecordData::Waiting(it) => ("waiting messages", it.len()),
-        RecordData::ArchivePreferences(_) => ("preferences of archives", 1),
+        RecordData::Waiting(it) => ("offline messages", it.len()),
+        RecordData::ArchivePreferences(_) => ("archive preferences", 1),
         RecordData::Archive(it) => (ARCHIVED, it.len()),
     };
     (kind, count as u64)
 }
 
 pub(super) const VCARDS: &str = "vCards";
-pub(super) const ITEMS: &str = "items of PEP";
+pub(super) const ITEMS: &str = "PEP items";
 pub(super) const ARCHIVED: &str = "archived messages";
 
 /// Numbers by the names of [`kind_of`].
@@ -108,25 +108,28 @@ impl Report {
                 .filter(|it| it.1 > 0)
                 .map(|(name, bytes)| format!("{:>10}  {name}\n", ByteSize(bytes).to_string()))
                 .collect();
-            text += &format!("\nIt adds about:\n{:>10}  users\n{needs}", totals.new_users);
+            text += &format!(
+                "\nThe import adds about:\n{:>10}  users\n{needs}",
+                totals.new_users
+            );
         }
         let but = if totals.remarks.left_out.0.is_empty() {
             ""
         } else {
-            ", but for what is left out"
+            ", except the entries left out"
         };
         text + &match (&self.interrupted, self.dry_run) {
             (Some(why), _) => format!(
-                "\nThe import was interrupted: {why}\nRun the same command again. It continues, and adds nothing twice.\n"
+                "\nThe import was interrupted: {why}\nRun the same command again to resume. No duplicates are created.\n"
             ),
             (None, true) if self.steps.is_empty() => {
-                format!("\nNothing was changed. Without --dry-run, all of this is imported{but}.\n")
+                format!("\nNothing was changed. Run without --dry-run to import this data{but}.\n")
             }
             (None, true) => format!(
-                "\nNothing was changed. Do this first, and then make another dry run:\n{}\n",
+                "\nNothing was changed. Do this first, then repeat the dry run:\n{}\n",
                 steps_text(&self.steps)
             ),
-            (None, false) => format!("\nSuccess: all of this is imported{but}.\n"),
+            (None, false) => format!("\nSuccess: imported all data{but}.\n"),
         }
     }
 }

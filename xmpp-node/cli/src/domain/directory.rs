@@ -29,16 +29,17 @@ pub(crate) struct DirectoryOptions {
     oidc: OidcOptions,
     #[command(flatten)]
     hook: HookOptions,
-    /// Only members of these groups may log in: a filter of LDAP, or a name in tokens; can be given several times [at first: all users].
+    /// Restrict login to members of these groups, given as an LDAP filter or a group name in tokens. Can be repeated
+    /// [default: all users].
     #[arg(long, value_name = "GROUPS")]
     login_groups: Vec<String>,
-    /// The members of each of these groups have each other in their rosters: a filter of LDAP, or a name in tokens, or `*`.
+    /// Groups whose members appear in each other's rosters, given as an LDAP filter, a group name in tokens, or `*`.
     #[arg(long, value_name = "GROUPS")]
     shared_groups: Vec<String>,
-    /// PEM file with the CA of the server's certificate [at first: the CAs of each node's system].
+    /// PEM file with the CA of the directory server [default: each node's system trust store].
     #[arg(long, value_name = "FILE")]
     directory_ca_file: Option<PathBuf>,
-    /// Do not try the settings of the directory first.
+    /// Save the directory settings without testing them.
     #[arg(long)]
     no_directory_check: bool,
 }
@@ -46,34 +47,35 @@ pub(crate) struct DirectoryOptions {
 #[derive(Debug, Default, PartialEq, Args)]
 #[group(conflicts_with_all = ["OidcOptions", "HookOptions"])]
 struct LdapOptions {
-    /// Check passwords at this LDAP server: ldaps://HOST, or ldap://HOST with STARTTLS; can be given several times.
+    /// Check passwords at this LDAP server: ldaps://HOST, or ldap://HOST with STARTTLS. Can be repeated.
     #[arg(long, value_name = "URL")]
     ldap_url: Vec<String>,
-    /// The entry below which the users are, such as ou=people,dc=example,dc=test.
+    /// Base DN for user searches, such as ou=people,dc=example,dc=test.
     #[arg(long, value_name = "DN")]
     ldap_base: Option<String>,
-    /// The server is Active Directory: users log in by sAMAccountName, and objectGUID identifies them.
+    /// Use Active Directory conventions: sAMAccountName is the login name, and objectGUID is the user ID.
     #[arg(long)]
     active_directory: bool,
-    /// Finds a user, with %u for the name [at first: (uid=%u)].
+    /// User search filter, in which %u is the login name [default: (uid=%u)].
     #[arg(long, value_name = "FILTER")]
     ldap_filter: Option<String>,
-    /// The account that searches [at first: anonymous].
+    /// DN to bind as for searches [default: anonymous].
     #[arg(long, value_name = "DN")]
     ldap_bind_dn: Option<String>,
-    /// File with its password, `-` for standard input.
+    /// File with the bind password, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     ldap_bind_password_file: Option<PathBuf>,
-    /// How connections are protected [at first: verified].
+    /// TLS mode for LDAP connections [default: verified].
     #[arg(long, value_name = "HOW")]
     ldap_tls: Option<Tls>,
-    /// An attribute such as entryUUID that identifies a person, so that another one of the same name is refused.
+    /// Attribute that uniquely identifies a person, such as entryUUID. A different person who reuses the login name is
+    /// rejected.
     #[arg(long, value_name = "NAME")]
     ldap_id_attribute: Option<String>,
-    /// The entry below which the groups are [at first: --ldap-base].
+    /// Base DN for group searches [default: --ldap-base].
     #[arg(long, value_name = "DN")]
     ldap_group_base: Option<String>,
-    /// How often the leader compares the directory with the users, or 0 for never [at first: 300].
+    /// Interval in seconds for synchronizing users with the directory, or 0 to disable [default: 300].
     #[arg(long, value_name = "SECONDS")]
     ldap_sync_seconds: Option<u32>,
 }
@@ -82,38 +84,38 @@ struct LdapOptions {
 enum Tls {
     /// TLS or STARTTLS, with a valid certificate.
     Verified,
-    /// The same with any certificate.
+    /// TLS or STARTTLS, without certificate verification.
     Unverified,
-    /// Passwords cross the network as they are.
+    /// No TLS. Passwords are sent unencrypted.
     Off,
 }
 
 #[derive(Debug, Default, PartialEq, Args)]
 #[group(conflicts_with = "HookOptions")]
 struct OidcOptions {
-    /// Let users log in with the tokens of this issuer of OpenID Connect.
+    /// Allow login with tokens from this OpenID Connect issuer.
     #[arg(long, value_name = "URL")]
     oidc_issuer: Option<String>,
-    /// An accepted value of `aud`; can be given several times.
+    /// An accepted value of `aud`. Can be repeated.
     #[arg(long, value_name = "TEXT")]
     oidc_audience: Vec<String>,
-    /// The claim with the user's name or address [at first: `preferred_username`].
+    /// The claim with the user's name or address [default: `preferred_username`].
     #[arg(long, value_name = "CLAIM")]
     oidc_name_claim: Option<String>,
-    /// The claim with the name that colleagues see [at first: name].
+    /// The claim with the user's display name [default: name].
     #[arg(long, value_name = "CLAIM")]
     oidc_display_claim: Option<String>,
-    /// The claim with the user's groups [at first: groups].
+    /// The claim with the user's groups [default: groups].
     #[arg(long, value_name = "CLAIM")]
     oidc_groups_claim: Option<String>,
 }
 
 #[derive(Debug, Default, PartialEq, Args)]
 struct HookOptions {
-    /// Check passwords by a POST to this URL.
+    /// Check passwords with a POST request to this URL.
     #[arg(long, value_name = "URL")]
     hook_url: Option<String>,
-    /// File with the secret that the hook gets as a bearer token, `-` for standard input.
+    /// File with the bearer token to send to the hook, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     hook_secret_file: Option<PathBuf>,
 }
@@ -268,7 +270,7 @@ impl DirectoryOptions {
             Err(Failure::refused(
                 format!("nothing was changed: {fault}"),
                 format!(
-                    "{}; --no-directory-check takes the settings as they are",
+                    "{}; to save the settings anyway, add --no-directory-check",
                     fault.fix
                 ),
             ))

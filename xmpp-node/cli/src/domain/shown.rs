@@ -12,7 +12,7 @@ pub(super) fn ways(
 ) -> String {
     let simple = [
         (passwords, "users with passwords"),
-        (anonymous, "everybody without a password"),
+        (anonymous, "anonymous users"),
     ];
     let simple = simple
         .into_iter()
@@ -29,11 +29,11 @@ pub(super) fn ways(
 
 pub(super) fn render(domain: &DomainStatus) -> String {
     let kind = match (domain.first, domain.replicated) {
-        (true, false) => " (the first, as this node's file sets it)",
+        (true, false) => " (first domain; settings from this node's configuration file)",
         (true, true) if domain.anonymous_from_file => {
-            " (the first; this node's file sets anonymous login and tokens)"
+            " (first domain; anonymous login and tokens from this node's configuration file)"
         }
-        (true, true) => " (the first)",
+        (true, true) => " (first domain)",
         (false, _) => "",
     };
     let tokens = domain
@@ -52,7 +52,7 @@ pub(super) fn render(domain: &DomainStatus) -> String {
                 tokens,
             )),
         ),
-        ("Keys fail", domain.keys_fault.clone()),
+        ("Key error", domain.keys_fault.clone()),
         (
             "Directory",
             directory.and_then(|it| Some(format!("fails: {}", it.fault.as_ref()?))),
@@ -83,15 +83,15 @@ pub(super) fn render(domain: &DomainStatus) -> String {
             "Certificate",
             domain
                 .certificate_expires
-                .map(|at| format!("its own, until {}", at.shown())),
+                .map(|at| format!("domain-specific, expires {}", at.shown())),
         ),
         (
             "Relays",
-            (domain.relays > 0).then(|| format!("{} of its own", domain.relays)),
+            (domain.relays > 0).then(|| format!("{} domain-specific", domain.relays)),
         ),
         (
             "Resources",
-            domain.resources.map(|most| format!("{most} for each user")),
+            domain.resources.map(|most| format!("{most} per user")),
         ),
     ];
     let rows = rows

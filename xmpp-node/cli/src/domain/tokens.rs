@@ -13,31 +13,31 @@ use crate::{Failure, prompt};
 #[command(next_help_heading = "Tokens")]
 #[command(group(ArgGroup::new("keys").args(["token_key_file", "jwks_file", "jwks_url", "key_server"])))]
 pub(crate) struct TokenOptions {
-    /// Accept tokens that are signed with the key in this file: a secret, or a public key in PEM.
+    /// File with the key that verifies tokens: a shared secret or a PEM public key.
     #[arg(long, value_name = "FILE")]
     token_key_file: Option<PathBuf>,
-    /// Accept tokens that are signed with a key of the set (JWKS) in this file.
+    /// File with the key set (JWKS) that verifies tokens.
     #[arg(long, value_name = "FILE")]
     jwks_file: Option<PathBuf>,
-    /// Accept tokens that are signed with a key of the set at this URL.
+    /// URL of the key set (JWKS) that verifies tokens.
     #[arg(long, value_name = "URL")]
     jwks_url: Option<String>,
-    /// Accept tokens whose key is at this URL, followed by the SHA-256 of their `kid` and `.pem`.
+    /// Base URL of a key server. Keys are fetched from `URL/HASH.pem`, where HASH is the SHA-256 of the token's `kid`.
     #[arg(long, value_name = "URL")]
     key_server: Option<String>,
-    /// An accepted value of `iss`; can be given several times [at first: all, as with `*`].
+    /// Accepted value of the `iss` claim, or `*` for any. Can be repeated [default: any].
     #[arg(long, value_name = "TEXT")]
     issuer: Vec<String>,
-    /// An accepted value of `aud`; can be given several times [at first: all, as with `*`].
+    /// Accepted value of the `aud` claim, or `*` for any. Can be repeated [default: any].
     #[arg(long, value_name = "TEXT")]
     audience: Vec<String>,
-    /// The only accepted algorithm, such as RS256 [at first: all that fit the key, as with ''].
+    /// Required signature algorithm, such as RS256, or '' for any that matches the key [default: any].
     #[arg(long, value_name = "NAME")]
     algorithm: Option<String>,
-    /// Accept a token without the claim `room`, for all rooms.
+    /// Accept tokens without a `room` claim. Such tokens are valid for all rooms.
     #[arg(long)]
     room_optional: bool,
-    /// Require the claim `room` again.
+    /// Require the `room` claim.
     #[arg(long, conflicts_with = "room_optional")]
     room_required: bool,
 }
@@ -86,7 +86,7 @@ impl TokenOptions {
         });
         if had_secret && self.algorithm.is_none() && !matches!(keys, TokenKeys::Key(_)) {
             return Err(Failure::Usage(
-                "the domain accepts only an algorithm for shared secrets; add --algorithm NAME for the new keys, or --algorithm '' for all that fit".to_owned(),
+                "the domain is restricted to a shared-secret algorithm; add --algorithm NAME for the new keys, or --algorithm '' to accept any matching algorithm".to_owned(),
             ));
         }
         let list = |named: &Vec<String>, kept: Option<&Vec<String>>| {
@@ -135,7 +135,7 @@ pub(crate) fn described(tokens: &Tokens) -> String {
         false => values.join(" or "),
     };
     format!(
-        "tokens by {keys}{}, from {}, for {}",
+        "tokens verified with {keys}{}, from {}, for {}",
         tokens
             .algorithm
             .as_ref()

@@ -69,7 +69,7 @@ impl BridgeFile {
         }
         if !self.has(name) && self.len() >= MOST {
             return Err(Failure::Local(format!(
-                "there are {MOST} bridges already, as many as a cluster may have"
+                "the maximum of {MOST} bridges per cluster is reached"
             )));
         }
         self.secrets.insert(name.to_owned(), secret);
@@ -140,8 +140,12 @@ pub(crate) fn shown(name: &str, domain: &str, secret: Option<Secret>) -> Bridge 
 pub(crate) fn domain(home: &Home) -> Result<String, Failure> {
     let file = NodeFile::open(home)?;
     let domain = file.and_then(|file| file.text("xmpp", "domain").map(str::to_owned));
-    domain
-        .ok_or_else(|| Failure::refused("no domain is set yet", "xmpp domain <domain>, then again"))
+    domain.ok_or_else(|| {
+        Failure::refused(
+            "no domain is set yet",
+            "run `xmpp domain <domain>`, then try again",
+        )
+    })
 }
 
 /// The file's name.

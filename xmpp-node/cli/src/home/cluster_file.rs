@@ -41,7 +41,8 @@ impl ClusterFile {
         let read = serde_json::from_str(&text);
         read.map_err(|error| match error.to_string() {
             fault if fault.starts_with("unknown field") => {
-                let newer = "was written by a newer release: use its `xmpp`";
+                let newer =
+                    "was written by a newer release: use the `xmpp` command of that release";
                 damaged(&home.path(NAME), &newer)
             }
             fault => damaged(&home.path(NAME), &fault),
@@ -57,8 +58,8 @@ impl ClusterFile {
         match file.clustered {
             true => Ok(file),
             false => Err(Failure::refused(
-                "the cluster is not enabled",
-                "xmpp disable, xmpp cluster enable, xmpp enable, then again",
+                "clustering is not enabled",
+                "run `xmpp disable`, `xmpp cluster enable` and `xmpp enable`, then try again",
             )),
         }
     }

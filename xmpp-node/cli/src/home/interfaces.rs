@@ -18,7 +18,7 @@ pub(crate) type Named = (String, IpAddr);
 pub(crate) fn named(text: &str) -> Result<Named, String> {
     let (name, address) = text.split_once('=').ok_or("must be NAME=ADDRESS")?;
     let address = address.trim().parse();
-    let address = address.map_err(|_| format!("{text}: what follows = is no IP address"))?;
+    let address = address.map_err(|_| format!("{text}: the value after = is not an IP address"))?;
     Ok((name.trim().to_owned(), address))
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn address(home: &Home, given: &[Named], interface: &str) -> Result<I
         names.sort_unstable();
         names.dedup();
         Failure::Usage(format!(
-            "no interface {interface} with an address; there are: {}. Give an address, or --interface {interface}=ADDRESS",
+            "no interface {interface} with an address was found; available: {}. Specify an address, or --interface {interface}=ADDRESS",
             names.join(", ")
         ))
     })
@@ -68,7 +68,7 @@ pub(crate) fn outward() -> Result<Vec<String>, Failure> {
 
 fn system() -> Result<Vec<if_addrs::Interface>, Failure> {
     if_addrs::get_if_addrs()
-        .map_err(|error| Failure::Local(format!("the system's interfaces: {error}")))
+        .map_err(|error| Failure::Local(format!("cannot list the system's interfaces: {error}")))
 }
 
 fn all<'a>(source: &str, entries: impl Iterator<Item = &'a str>) -> Result<Vec<Named>, Failure> {
@@ -111,7 +111,7 @@ mod tests {
         );
         assert_eq!(found("::1").ok().as_deref(), Some("::1"));
         let text = found("c").expect_err("unknown").print(crate::Output::Text);
-        assert!(text.contains("there are: a, b"), "{text}");
+        assert!(text.contains("available: a, b"), "{text}");
         home.remove(NAME).expect("removed");
         assert_eq!(
             found("lo").ok().as_deref(),

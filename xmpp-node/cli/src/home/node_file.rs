@@ -128,33 +128,33 @@ impl NodeFile {
 
 /// The file of a new node.
 const TEMPLATE: &str = "\
-# The node's configuration. `xmpp domain`, `xmpp listen`, `xmpp certs` and `xmpp cluster trust` write their keys; everything
-# else, these comments too, stays as you write it. `xmpp-node --config node.toml --check` says whether it is right.
+# The node's configuration. `xmpp domain`, `xmpp listen`, `xmpp certs` and `xmpp cluster trust` edit this file, and preserve
+# other keys and comments. `xmpp-node --config node.toml --check` validates the file.
 
 [node]
-# Unique in the cluster, and kept for life.
+# Unique in the cluster. Cannot be changed.
 name = \"\"
 # Log, snapshots and identity.
 dir = \"state\"
 
 [xmpp]
 
-# Where bridges connect, and what they are shown.
+# Port and certificate for bridges.
 [component]
 
-# Where clients connect.
+# Ports for clients.
 [clients]
 
-# Where the other nodes connect, and what they are shown.
+# Port and certificate for other nodes.
 [peer]
 
 [admin]
-# Only the command line of this host, by the socket.
+# Local access only, through the Unix socket.
 listen = \"off\"
 socket = \"admin.sock\"
 
 [metrics]
-# Plain HTTP, so not for other hosts.
+# Plain HTTP, so it is not exposed to other hosts.
 listen = \"127.0.0.1:9090\"
 ";
 
@@ -168,7 +168,7 @@ fn host_name() -> Result<String, Failure> {
     match name_fault(name) {
         None => Ok(name.to_owned()),
         Some(rule) => Err(Failure::Usage(format!(
-            "the host's name, {host}, cannot be the node's, which {rule}; give it one: xmpp domain <domain> --name <name>"
+            "the host name {host} is not a valid node name, which {rule}; set a name with `xmpp domain <domain> --name <name>`"
         ))),
     }
 }

@@ -45,8 +45,7 @@ pub(crate) fn holder(home: &Home) -> Result<Option<Pid>, Failure> {
     let read = lock.read_to_string(&mut text);
     read.map_err(|error| local(&path, &error))?;
     let pid = text.trim().parse().ok().and_then(Pid::from_raw);
-    let pid =
-        pid.ok_or_else(|| damaged(&path, &"is held by a process that does not say its id"))?;
+    let pid = pid.ok_or_else(|| damaged(&path, &"is locked by an unknown process"))?;
     Ok(Some(pid))
 }
 
@@ -73,7 +72,7 @@ pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
     while holder(home)?.is_some() {
         if Instant::now() > deadline {
             return Err(Failure::Local(format!(
-                "the node, process {}, was asked to stop and still runs after {} s",
+                "the node (process {}) did not stop within {} s",
                 pid.as_raw_nonzero(),
                 START_STOP_TIMEOUT.as_secs()
             )));
@@ -125,13 +124,13 @@ impl Started {
         let lines = said.lines().filter(|line| !line.contains(" INFO "));
         let said = lines.collect::<Vec<_>>().join("\n");
         let said = match said.trim() {
-            "" => "it said nothing",
+            "" => "no output",
             said => said,
         };
         Some(Failure::refused(
-            format!("the node ended at once ({status}): {said}"),
+            format!("the node exited immediately ({status}): {said}"),
             format!(
-                "mend that, then xmpp enable; its log is {}",
+                "correct the problem, then run `xmpp enable`; the log is {}",
                 self.log.display()
             ),
         ))

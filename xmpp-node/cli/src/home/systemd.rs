@@ -44,8 +44,7 @@ impl Unit {
         let unit = Self::installed(home).filter(|_| rustix::process::geteuid().is_root());
         if let Some(user) = unit.and_then(|unit| unit.shown("User")) {
             say(format_args!(
-                "Note: the node is no service of systemd and does not start with the host, as {0} does not belong to {user}: \
-                 `xmpp disable`, `chown -R {user}: {0}` and `xmpp enable` change that\n",
+                "Note: the node is not a systemd service and will not start at boot, because {0} is not owned by {user}. To fix this, run `xmpp disable`, `chown -R {user}: {0}` and `xmpp enable`\n",
                 home.dir().display()
             ));
         }
@@ -98,7 +97,7 @@ impl Unit {
         Some(Failure::refused(
             format!("{} failed: {lines}", self.name),
             format!(
-                "mend that, then xmpp enable; `journalctl --unit {}` has all of it",
+                "correct the problem, then run `xmpp enable`; `journalctl --unit {}` shows the full log",
                 self.name
             ),
         ))
@@ -133,7 +132,7 @@ impl Unit {
                     String::from_utf8_lossy(&ran.stderr).trim()
                 ),
                 format!(
-                    "be root for this; `systemctl status {}` may tell more",
+                    "run the command as root; see `systemctl status {}` for details",
                     self.name
                 ),
             )),

@@ -28,22 +28,23 @@ use crate::{Answer, Failure, Output, cluster, enable, prompt, typed_name};
 /// Arguments of `xmpp init`.
 #[derive(Debug, Args)]
 pub(crate) struct InitCommand {
-    /// The XMPP domain: what follows the @ in the addresses of users.
+    /// XMPP domain, which is the part after the @ in user addresses.
     #[arg(value_parser = typed_name)]
     domain: String,
     #[command(flatten)]
     host: Options,
-    /// PEM file with the certificate that all members show to clients, followed by intermediates [default: one of the cluster's own CA].
+    /// PEM file with the server certificate for all members, followed by any intermediates [default: issued by the
+    /// cluster's CA].
     // `--certificate` and `--key` are for the admin port.
     #[arg(long, value_name = "FILE", requires = "key_file")]
     certificate_file: Option<PathBuf>,
-    /// PEM file with the private key of that certificate.
+    /// PEM file with the private key for --certificate-file.
     #[arg(long, value_name = "FILE", requires = "certificate_file")]
     key_file: Option<PathBuf>,
-    /// URL at which clients send and fetch files [default: port 5443 of `chat.` and the domain].
+    /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
-    /// Leave the node empty, so that `xmpp restore` can begin the cluster with a backup.
+    /// Leave the node empty, so that `xmpp restore` can create the cluster from a backup.
     #[arg(long, conflicts_with_all = ["certificate_file", "upload_url"])]
     for_restore: bool,
 }
@@ -126,8 +127,7 @@ impl InitCommand {
                 && !Facts::read(&certificate.chain).is_some_and(|it| it.covers(&host))
             {
                 say(format_args!(
-                    "Warning: the certificate is not valid for {host}, so clients will refuse to send files there\n\
-                     Fix: get one for that name too, or name another host by `xmpp chat enable --upload-url URL`\n"
+                    "Warning: the certificate is not valid for {host}, so clients will refuse to upload files\nFix: add that name to the certificate, or set another host with `xmpp chat set --upload-url URL`\n"
                 ));
             }
             // In the replicated state it reaches every member, and one command renews it on all.
@@ -228,7 +228,7 @@ impl Made {
                 "Success: {node} is the first member of the cluster for {domain}, with rooms, history and files\n\n"
             ),
             None => format!(
-                "Success: {node} runs and is empty; next: `xmpp restore <place>`, then `xmpp invite`\n\n"
+                "Success: {node} is running and empty; next: `xmpp restore <place>`, then `xmpp invite`\n\n"
             ),
         };
         let who = match has_certificate {
@@ -242,16 +242,14 @@ impl Made {
                 self.ca_fingerprint
             ),
             None => format!(
-                "The restore replaces {} with the CA in the backup, if that has one.\nIf the backup has the web account {WEB_USER}, its password replaces the one below.",
+                "If the backup contains a CA, the restore replaces {} with it.\nIf the backup contains the web account {WEB_USER}, that account's password replaces the one below.",
                 self.ca_file.display()
             ),
         };
         // Writing to a string cannot fail.
         let _ = write!(
             text,
-            "{trust}\n\n\
-             The web pages are at {} of this host. Note the password, which is shown only now:\n\
-             User     : {}\nPassword : {}\n",
+            "{trust}\n\nThe web pages are at {} on this host. Save the password, which is shown only once:\nUser     : {}\nPassword : {}\n",
             self.web_pages,
             self.web_user,
             self.web_password.expose(),

@@ -13,10 +13,10 @@ pub(super) const COMMAND: &str = "xmpp join ";
 /// Arguments of `xmpp invite`.
 #[derive(Debug, Args)]
 pub(crate) struct InviteCommand {
-    /// How long the invitation is valid, such as 10m; at most 24h [default: 1h].
+    /// Lifetime of the invitation, such as 10m. The maximum is 24h [default: 1h].
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     valid_for: Option<u32>,
-    /// End the invitations of all members, and make none. Hosts that have joined stay.
+    /// Revoke the invitations of all members instead of creating one. Hosts that have already joined are not affected.
     #[arg(long, conflicts_with = "valid_for")]
     revoke: bool,
 }
@@ -36,11 +36,12 @@ impl InviteCommand {
             match (made.revoked, &made.unreached[..]) {
                 (None, _) => text(&made),
                 (Some(count), []) => {
-                    format!("Success: {count} invitation(s) are revoked; none is valid now\n")
+                    format!(
+                        "Success: {count} invitation(s) are revoked; no valid invitation remains\n"
+                    )
                 }
                 (Some(count), unreached) => format!(
-                    "Warning: {count} invitation(s) are revoked, but these members did not answer: {}\n\
-                 Fix: if they still run, repeat the command there; the invitations of a node end when it stops\n",
+                    "Warning: {count} invitation(s) are revoked, but these members did not answer: {}\nFix: repeat the command on those members if they are running; a node's invitations expire when it stops\n",
                     unreached.join(", ")
                 ),
             }
@@ -64,7 +65,7 @@ pub(super) fn text(made: &Invitation) -> String {
     // Shells take the brackets of an IPv6 address for a pattern.
     let quote = if invitation.contains('[') { "'" } else { "" };
     format!(
-        "Run this line on each further host before {until} UTC, and keep it secret:\n{COMMAND}{quote}{invitation}{quote}\n"
+        "Run this line on each additional host before {until} UTC, and keep it secret:\n{COMMAND}{quote}{invitation}{quote}\n"
     )
 }
 
@@ -73,5 +74,5 @@ fn seconds(text: &str) -> Result<u32, &'static str> {
     seconds
         .and_then(|it| u32::try_from(it).ok())
         .filter(|it| Invite::SECONDS.contains(it))
-        .ok_or("it must be a time from 1s to 24h, such as 10m")
+        .ok_or("must be a duration from 1s to 24h, such as 10m")
 }

@@ -30,10 +30,11 @@ const REACH: u32 = 8;
 /// Arguments of `xmpp join`.
 #[derive(Debug, Args)]
 pub(crate) struct JoinCommand {
-    /// What `xmpp init` or `xmpp invite` has printed. Other users of this host can read arguments [default: a prompt, or standard input].
+    /// Invitation printed by `xmpp init` or `xmpp invite`. Arguments are visible to other users of this host [default:
+    /// a prompt, or standard input].
     #[arg(value_parser = secret)]
     invitation: Option<Secret>,
-    /// File with the invitation, `-` for standard input.
+    /// File with the invitation, or `-` for standard input.
     #[arg(long, value_name = "FILE", conflicts_with = "invitation")]
     invitation_file: Option<PathBuf>,
     #[command(flatten)]
@@ -72,7 +73,7 @@ async fn configure(
 ) -> Result<(String, Option<Secret>), Failure> {
     let key = NodeKey::generate().map_err(failed)?;
     let enrol = invitation.enrol(&host.name, key.request().map_err(failed)?);
-    let enrolled = told(&format!("asking {}", invitation.address), enrol).await;
+    let enrolled = told(&format!("contacting {}", invitation.address), enrol).await;
     let (enrolled, own) = enrolled.map_err(|error| not_enrolled(invitation, error))?;
     if served_domain_fault(&enrolled.domain).is_some() {
         return Err(not_enrolled(invitation, EnrolmentError::Malformed));
@@ -122,7 +123,7 @@ async fn join(
         address: invitation.address.clone(),
         bridges: Vec::new(),
     };
-    let waiting = "joining: it takes until this node has what the others have";
+    let waiting = "joining: waiting for this node to catch up with the cluster";
     let joined = tokio::select! {
         joined = told(waiting, crate::join::until_voter(&client, &request)) => joined,
         () = stays_unreached(&client) => return Err(unreached(host)),
@@ -167,17 +168,17 @@ fn unreached(host: &Host<'_>) -> Failure {
     let address = host.file.text("peer", "advertise").unwrap_or_default();
     Failure::refused(
         format!(
-            "the cluster has admitted {}, and cannot reach it at {address}",
+            "the cluster admitted {}, but cannot reach it at {address}",
             host.name
         ),
-        "open that TCP port to the other hosts, or name the right address by --listen or --advertise; `xmpp cluster status -o wide` on a member shows the cause",
+        "open that TCP port to the other hosts, or set the correct address with --listen or --advertise; `xmpp cluster status -o wide` on a member shows the cause",
     )
 }
 
 impl Joined {
     fn text(&self) -> String {
         let survives = match (self.voters - 1) / 2 {
-            0 => "it needs three to survive the loss of one".to_owned(),
+            0 => "three members are required to survive the loss of one".to_owned(),
             lost => format!("it survives the loss of {lost}"),
         };
         format!(
@@ -220,11 +221,11 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
     let fix = match error {
         EnrolmentError::Refused(error) => return Failure::Client(ClientError::Refused(error)),
         EnrolmentError::Unreachable(_) => format!(
-            "that member must run, and its TCP port {} must be open to this host; `xmpp invite` on another member makes an invitation with that one's address",
+            "that member must be running, and its TCP port {} must be open to this host; to join through another member, run `xmpp invite` on that member",
             address.port()
         ),
-        EnrolmentError::OtherCluster => "the invitation was copied wrongly, or the node there was set up anew; its secret was not sent. `xmpp invite` on any member makes a new one".to_owned(),
-        EnrolmentError::Handshake(_) => "check the clock of this host, and that the address leads to the member itself and not to a proxy that ends TLS".to_owned(),
+        EnrolmentError::OtherCluster => "the invitation was copied incorrectly, or the inviting node was reinstalled; its secret was not sent. Create a new invitation with `xmpp invite` on any member".to_owned(),
+        EnrolmentError::Handshake(_) => "check this host's clock, and that the address points to the member and not to a proxy that terminates TLS".to_owned(),
         EnrolmentError::Malformed => "use the same release on all hosts".to_owned(),
     };
     Failure::refused(format!("cannot join through {address}: {error}"), fix)

@@ -25,8 +25,8 @@ pub(super) fn free(
         let socket = SocketAddr::new(address, port + offset);
         TcpListener::bind(socket).map_err(|error| {
             let fix = match error.kind() {
-                ErrorKind::AddrInUse => "stop the program that has the port, such as the former XMPP server; or take another address by --listen, or other ports by --port-offset",
-                _ => "name an interface or an address of this host by --listen; --advertise names an address that only leads here",
+                ErrorKind::AddrInUse => "stop the program that uses the port, such as the previous XMPP server; or choose another address with --listen, or other ports with --port-offset",
+                _ => "set --listen to an interface or address of this host; use --advertise for an address that is forwarded to this host",
             };
             Failure::refused(format!("{section}.{key}: cannot listen on {socket}: {error}"), fix)
         })?;
@@ -62,11 +62,11 @@ pub(super) fn guess(home: &Home) -> Result<IpAddr, Failure> {
     match (names.pop(), names.is_empty()) {
         (Some(name), true) => interfaces::address(home, &[], &name),
         (Some(last), false) => Err(Failure::Usage(format!(
-            "this host has several interfaces ({}, {last}): name one by --listen",
+            "this host has several interfaces ({}, {last}): select one with --listen",
             names.join(", ")
         ))),
         (None, _) => Err(Failure::Usage(
-            "this host has no address that others reach; for a trial, give --listen 127.0.0.1"
+            "this host is not reachable from other hosts; for a local test, pass --listen 127.0.0.1"
                 .to_owned(),
         )),
     }

@@ -52,7 +52,8 @@ impl Records {
         };
         let status = client.status().await?;
         let serves = status.serves.as_ref();
-        let serves = serves.ok_or_else(|| Failure::Local("the node names no ports".to_owned()))?;
+        let serves =
+            serves.ok_or_else(|| Failure::Local("the node reports no ports".to_owned()))?;
         let port = |it: Option<SocketAddr>| it.map(|it| it.port());
         let services = [
             ("_xmpp-client", serves.client),

@@ -25,8 +25,8 @@ pub(crate) struct Listen {
     /// IP addresses or networks from which Jitsi's HAProxy connects. They are added to `clients.trusted_proxies`.
     #[arg(required = true, value_name = "ADDRESS")]
     proxies: Vec<Network>,
-    /// The most participants without a password, in all conferences [default: as it is; at first 10000].
-    /// Half of them may come from one address, such as that of a reverse proxy in front of Jitsi.
+    /// Maximum number of participants without a password, across all conferences [default: the current value, or
+    /// 10000]. Up to half can connect from one address, such as a reverse proxy in front of Jitsi.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     participants: Option<u32>,
 }
@@ -37,7 +37,7 @@ impl Listen {
         let mut file = file.ok_or_else(|| {
             Failure::refused(
                 "no node is configured here",
-                "xmpp domain <domain>, then xmpp listen <interface>",
+                "run `xmpp domain <domain>`, then `xmpp listen <interface>`",
             )
         })?;
         let socket = |section, key| {
@@ -54,7 +54,7 @@ impl Listen {
         else {
             return Err(Failure::refused(
                 "no interface is set",
-                "xmpp listen <interface>, then this command again",
+                "run `xmpp listen <interface>`, then try again",
             ));
         };
         let mut listeners = Vec::new();
@@ -120,13 +120,13 @@ impl Listen {
         file.save()?;
         Answer::of(output, &json!({ "changed": changes }), || {
             match changes.is_empty() {
-                true => "Success: node.toml has these settings already\n".to_owned(),
+                true => "Success: node.toml already has these settings\n".to_owned(),
                 false => {
                     changes.join("\n")
                         + "\n"
                         + &success(
                             home,
-                            "node.toml has these settings for Jitsi; every member needs them",
+                            "node.toml now has these settings for Jitsi; apply them on every member",
                         )
                 }
             }
@@ -168,7 +168,7 @@ fn ports(status: &NodeStatus) -> Result<[u16; 3], Vec<String>> {
             address.filter(|address| serves.is_some_and(|it| !is_hidden(*address, it.component)));
         if reachable.is_none() {
             missing.push(format!(
-                "{} has no port for {whom} that other hosts reach ({key})",
+                "{} has no port for {whom} that is reachable from other hosts ({key})",
                 status.name
             ));
         }
@@ -201,7 +201,7 @@ pub(super) async fn missing(status: &NodeStatus) -> Vec<String> {
     let probes = all.map(async |(name, address)| {
         let connected = timeout(PROBE, TcpStream::connect((address.host(), address.port()))).await;
         (!matches!(connected, Ok(Ok(_))))
-            .then(|| format!("{name} does not answer this host at {address}"))
+            .then(|| format!("{name} is unreachable from this host at {address}"))
     });
     join_all(probes).await.into_iter().flatten().collect()
 }
@@ -276,7 +276,7 @@ listen browsers
 }
 
 /// How to open the ports.
-pub(super) const LISTEN: &str = "on each member, one at a time: xmpp jitsi listen <address of Jitsi's host>, xmpp disable, xmpp enable";
+pub(super) const LISTEN: &str = "on one member at a time, run `xmpp jitsi listen <address of Jitsi's host>`, `xmpp disable` and `xmpp enable`";
 /// How long a member may take to accept a connection.
 const PROBE: Duration = Duration::from_secs(3);
 

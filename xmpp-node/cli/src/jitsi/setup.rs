@@ -23,40 +23,41 @@ use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
 pub(crate) struct Setup {
-    /// The file `.env` of docker-jitsi-meet, `-` for standard input. Names, passwords and features come from it.
+    /// Read names, passwords and features from this `.env` file of docker-jitsi-meet, or `-` for standard input.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"], conflicts_with_all = directory::GROUPS)]
     env: Option<PathBuf>,
-    /// Without such a file: the domain of participants, such as meet.jitsi, from which all other names follow.
+    /// Domain of the participants, such as meet.jitsi, if you do not use --env. All other names are derived from it.
     #[arg(long, value_parser = typed_name)]
     domain: Option<String>,
-    /// File with the password of jicofo [default: the present one, at first a prompt].
+    /// File with the password of jicofo [default: the current password, or a prompt].
     #[arg(long, value_name = "FILE")]
     jicofo_password_file: Option<PathBuf>,
-    /// File with the password of the videobridges [default: the present one, at first a prompt].
+    /// File with the password of the videobridges [default: the current password, or a prompt].
     #[arg(long, value_name = "FILE")]
     jvb_password_file: Option<PathBuf>,
-    /// Participants log in as users of the domain [at first: by tokens if their keys are named, else everybody may].
+    /// Require participants to log in with a password [default: token login if token keys are given, otherwise
+    /// anonymous login].
     #[arg(long, conflicts_with_all = ["TokenOptions"], conflicts_with_all = directory::GROUPS)]
     passwords: bool,
-    /// Admit guests beside those with a password or token.
+    /// Allow guests in addition to participants with a password or token.
     #[arg(long)]
     guests: bool,
-    /// Admit no guests any more.
+    /// Disable guest access.
     #[arg(long, conflicts_with_all = ["guests", "env"])]
     no_guests: bool,
-    /// Switch features on, such as file-sharing, with commas between them.
+    /// Comma-separated features to enable, such as file-sharing.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     with: Vec<String>,
-    /// Switch features off, such as polls.
+    /// Comma-separated features to disable, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
-    /// Reset all settings that are not named [default: with --domain, they stay].
+    /// Reset all omitted settings to their defaults. Without this option, --domain keeps them.
     #[arg(long)]
     replace: bool,
-    /// Show the settings, and change nothing. It needs no node.
+    /// Show the settings without changing anything. No running node is required.
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask at a terminal before the settings of an installation are replaced by those of the options.
+    /// Skip the confirmation prompt when existing settings are replaced.
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -112,7 +113,7 @@ impl Setup {
             let status = client.status().await?;
             if replaces && status.jitsi.is_some() {
                 let warning = format!(
-                    "Jitsi is set up already, and this replaces all its settings, also accounts and relays that are not named:\n{}\nCheck them",
+                    "Jitsi is already set up. These settings will replace all existing ones, including accounts and relays that you omitted:\n{}\nReview the settings",
                     outcome.settings(output).trim_end()
                 );
                 confirm::reset_of_settings(&warning, self.yes)?;
@@ -174,7 +175,7 @@ fn switched(
                     known.iter().map(|(name, _)| &**name),
                     "xmpp jitsi setup --dry-run",
                 );
-                return Err(Failure::Usage(format!("no feature is named {name}: {fix}")));
+                return Err(Failure::Usage(format!("unknown feature {name}: {fix}")));
             };
             *field = Value::Bool(value);
         }
@@ -257,7 +258,7 @@ impl Outcome {
         let Some(report) = &self.variables else {
             return text;
         };
-        row("Taken over", &report.taken.join(", "));
+        row("Imported", &report.taken.join(", "));
         let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
         for unused in &report.without_effect {
             by_reason
@@ -269,10 +270,10 @@ impl Outcome {
             row("No effect", &format!("{}: {reason}", names.join(", ")));
         }
         match (report.others.len(), output) {
-            (0, _) | (_, Output::Wide) => row("Not for us", &report.others.join(", ")),
+            (0, _) | (_, Output::Wide) => row("Unrelated", &report.others.join(", ")),
             (count, _) => row(
-                "Not for us",
-                &format!("{count} for Jitsi's other containers; -o wide names them"),
+                "Unrelated",
+                &format!("{count} for Jitsi's other containers; -o wide lists them"),
             ),
         }
         report.doubts.iter().for_each(|doubt| row("Check", doubt));
@@ -282,21 +283,22 @@ impl Outcome {
     fn verdict(&self, has_users: bool) -> String {
         let mut text = match (self.applied, &self.missing[..]) {
             (false, _) => {
-                return "Nothing was changed: run it again without --dry-run\n".to_owned();
+                return "Nothing was changed. To apply the settings, run without --dry-run\n"
+                    .to_owned();
             }
             (true, []) => format!(
                 "Success: the cluster serves Jitsi Meet at {}\n",
                 self.domain
             ),
             (true, missing) => format!(
-                "Warning: the cluster has these settings, but Jitsi cannot use every node yet:\n  {}\nFix: {}\n",
+                "Warning: the settings are applied, but Jitsi cannot use every node yet:\n  {}\nFix: {}\n",
                 missing.join("\n  "),
                 proxy::LISTEN
             ),
         };
         if has_users {
             text += &format!(
-                "\nProsody's users come with their passwords by: xmpp data import --domain {0} FOLDER\nAdd others who may log in: xmpp user add NAME@{0}\n",
+                "\nTo import Prosody's users and passwords: xmpp data import --domain {0} DIRECTORY\nTo add another user: xmpp user add NAME@{0}\n",
                 self.domain
             );
         }
@@ -343,7 +345,7 @@ fn env_lines(jitsi: &Jitsi) -> Vec<String> {
 
 const WHERE: &str = "
 Jitsi reaches the cluster through HAProxy, whose configuration `xmpp jitsi haproxy` prints. With the compose.override.yaml of
-deploy/examples/jitsi, HAProxy takes Prosody's place and name. If it runs elsewhere, put its address into Jitsi's .env:
+deploy/examples/jitsi, HAProxy replaces Prosody under the same name. If it runs elsewhere, put its address into Jitsi's .env:
 XMPP_SERVER=ADDRESS
 XMPP_BOSH_URL_BASE=http://ADDRESS:5280
 ";

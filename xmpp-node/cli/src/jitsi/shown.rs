@@ -1,4 +1,4 @@
-//! `xmpp jitsi status` and `xmpp jitsi conferences`. Participants choose their names and those of rooms, so each stays within its line.
+//! `xmpp jitsi show` and `xmpp jitsi list`. Participants choose their names and those of rooms, so each stays within its line.
 
 use std::fmt::Write as _;
 
@@ -11,7 +11,7 @@ use super::enabled;
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output};
 
-/// Runs `xmpp jitsi status`, which finds something if no conference could begin.
+/// Runs `xmpp jitsi show`, which finds something if no conference could begin.
 pub(super) fn status(details: &JitsiDetails, output: Output) -> Result<Answer, Failure> {
     let status = set_up(details)?;
     let value = json!({ "status": status, "features": details.features });
@@ -48,7 +48,7 @@ pub(super) fn status(details: &JitsiDetails, output: Output) -> Result<Answer, F
     })
 }
 
-/// Runs `xmpp jitsi conferences`.
+/// Runs `xmpp jitsi list`.
 pub(super) fn conferences(
     details: &JitsiDetails,
     name: Option<&str>,
@@ -58,7 +58,7 @@ pub(super) fn conferences(
     let all = &details.conferences;
     let Some(name) = name else {
         return Answer::of(output, all, || match all.is_empty() {
-            true => "There is no conference\n".to_owned(),
+            true => "No conferences\n".to_owned(),
             false => all
                 .iter()
                 .map(|it| conference(it, output == Output::Wide))
@@ -75,13 +75,9 @@ pub(super) fn conferences(
     match exact.or_else(|| all.iter().find(|it| plain(&it.name) == plain(name))) {
         Some(found) => Answer::of(output, found, || conference(found, true)),
         None => {
-            let fix = instead(
-                name,
-                all.iter().map(|it| &*it.name),
-                "xmpp jitsi conferences",
-            );
+            let fix = instead(name, all.iter().map(|it| &*it.name), "xmpp jitsi list");
             Err(Failure::refused(
-                format!("no conference is named {name}"),
+                format!("conference {name} does not exist"),
                 inline(&fix),
             ))
         }
@@ -99,7 +95,7 @@ fn set_up(details: &JitsiDetails) -> Result<&JitsiStatus, Failure> {
 
 fn videobridge(bridge: &Videobridge) -> String {
     let state = match (bridge.connected, bridge.seen_by_focus) {
-        (false, _) => "lost, its session waits".to_owned(),
+        (false, _) => "disconnected, session can be resumed".to_owned(),
         (true, false) => format!("connected, but jicofo is not in {}", bridge.brewery),
         (true, true) => "connected".to_owned(),
     };
@@ -146,7 +142,7 @@ fn participant(one: &Participant) -> String {
     let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
     let mut parts = vec![format!("{} {} ({})", one.id, quoted(&one.name), one.jid)];
     parts.extend(one.moderator.then(|| "moderator".to_owned()));
-    parts.extend(one.waiting.then(|| "waits in the lobby".to_owned()));
+    parts.extend(one.waiting.then(|| "waiting in the lobby".to_owned()));
     parts.extend(
         one.breakout_room
             .as_deref()
@@ -186,7 +182,7 @@ mod tests {
         let text = conferences(&details, Some("/Acme/Caf\u{e9}"), Output::Text)
             .expect("found")
             .text;
-        let line = "Participant   : a1 \"Eve\\\", moderator\u{fffd}\u{fffd}[2J\" (x@meet.jitsi/r), waits in the lobby\n";
+        let line = "Participant   : a1 \"Eve\\\", moderator\u{fffd}\u{fffd}[2J\" (x@meet.jitsi/r), waiting in the lobby\n";
         assert!(text.ends_with(line), "{text}");
         assert!(conferences(&details, Some("other"), Output::Text).is_err());
         assert_eq!(

@@ -65,7 +65,7 @@ pub(super) fn settings(variables: &Variables) -> Result<(Jitsi, Report), Vec<Str
             .is_none_or(|(_, rest)| rest != jitsi.domain)
     {
         let doubt = format!(
-            "is {muc}, but Jitsi's web page looks for rooms one label below {}, unless ENABLE_SUBDOMAINS=0",
+            "is {muc}, but Jitsi's web client expects rooms at a direct subdomain of {}, unless ENABLE_SUBDOMAINS=0",
             jitsi.domain
         );
         env.doubt("XMPP_MUC_DOMAIN", &doubt);
@@ -110,7 +110,7 @@ fn accounts(env: &mut Reader<'_>) -> Vec<JitsiAccount> {
             None if matches!(program, JitsiProgram::Jicofo | JitsiProgram::Jvb) => {
                 env.refuse(
                     password,
-                    "must be set: gen-passwords.sh of docker-jitsi-meet writes it",
+                    "must be set: generate it with gen-passwords.sh of docker-jitsi-meet",
                 );
             }
             None if switch.is_some() => env.doubt(
@@ -128,7 +128,7 @@ fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> Jitsi
         if env.is_set("AUTH_TYPE") {
             env.doubt(
                 "ENABLE_AUTH",
-                "is off, so everybody may log in, whatever AUTH_TYPE says",
+                "is off, so anyone can log in, regardless of AUTH_TYPE",
             );
         }
         return JitsiLogin::Anonymous;
@@ -150,7 +150,7 @@ fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> Jitsi
         if env.is_set("JWT_ASAP_KEYSERVER") {
             env.doubt(
                 "JWT_ASAP_KEYSERVER",
-                "is not asked: tokens need a key from cache_keys_url",
+                "is ignored: tokens are verified with the keys from cache_keys_url",
             );
         }
         (TokenKeys::JwksUrl(url.clone()), "RS256")
@@ -158,7 +158,7 @@ fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> Jitsi
         (TokenKeys::KeyServer(url.to_owned()), "RS256")
     } else {
         let secret = env.lua_secret("JWT_APP_SECRET").unwrap_or_else(|| {
-            env.refuse("JWT_APP_SECRET", "must be set for tokens, or else JWT_ASAP_KEYSERVER, or cache_keys_url in XMPP_CONFIGURATION");
+            env.refuse("JWT_APP_SECRET", "must be set for token login, unless JWT_ASAP_KEYSERVER or cache_keys_url in XMPP_CONFIGURATION is set");
             Secret::new(String::new())
         });
         (TokenKeys::Key(secret), "HS256")
@@ -169,7 +169,7 @@ fn login(env: &mut Reader<'_>, lua: &Lua, features: &mut JitsiFeatures) -> Jitsi
             Some(id) => issuers.push(id.to_owned()),
             None => env.refuse(
                 "JWT_APP_ID",
-                "must be set for tokens, or else JWT_ACCEPTED_ISSUERS",
+                "must be set for token login, unless JWT_ACCEPTED_ISSUERS is set",
             ),
         }
     }
@@ -219,7 +219,7 @@ fn transports(env: &mut Reader<'_>) -> Vec<Transport> {
             "tcp" => transports.push(Transport::Tcp),
             _ => env.refuse(
                 "TURN_TRANSPORT",
-                "must be udp, tcp, or both with a comma between them",
+                "must be udp, tcp, or both separated by a comma",
             ),
         }
     }

@@ -68,20 +68,20 @@ impl Merging {
                 self.faults.extend(fault);
             }
             What::Joined => self.faults.push(format!(
-                "{place}: several lines have become one: copy the text again, so that each label begins a line"
+                "{place}: line breaks are missing: copy the text again, so that each label begins a line"
             )),
             What::Rest(name) => self.note(format!(
-                "bridge {name}: {place} follows its secret and was left out: if the secret was broken into two lines, join them and import again"
+                "bridge {name}: {place} follows its secret and was ignored: if the secret was split across two lines, join them and import again"
             )),
             What::Server(name, address) => self.note(format!(
-                "bridge {name} connects to {address} alone and cannot fail over: leave `Server address` blank once the SRV records name the new servers"
+                "bridge {name} connects only to {address} and cannot fail over: leave `Server address` blank once the SRV records point to the new servers"
             )),
             What::Domain(domain) => {
                 let domain = dns_name::normal(domain);
                 match &self.domain {
                     Some(said) if said.value == domain => {}
                     Some(said) => self.faults.push(format!(
-                        "domain {domain} at {place}, but {} at {}: a cluster has one domain; import each domain by itself",
+                        "domain {domain} at {place}, but {} at {}: all bridges of a cluster share one domain; import each domain separately",
                         said.value, said.place
                     )),
                     None => self.domain = Some(Said { value: domain, place: place.to_owned() }),
@@ -148,7 +148,7 @@ impl Merging {
         let domain = match (found, wish) {
             (Some(found), Some(wish)) if found != wish => {
                 self.faults.push(format!(
-                    "the texts have the domain {found}, and --domain says {wish}: an address of a bridge cannot change its domain"
+                    "the input has the domain {found}, but --domain is {wish}: the domain of a bridge cannot be changed"
                 ));
                 return None;
             }
@@ -156,7 +156,7 @@ impl Merging {
             (None, Some(wish)) => wish,
             (None, None) => {
                 self.faults
-                    .push("no text has a domain: give it with --domain".to_owned());
+                    .push("the input contains no domain: specify it with --domain".to_owned());
                 return None;
             }
         };
@@ -171,7 +171,7 @@ impl Merging {
     fn settle_names(&mut self, options: &Options) -> Vec<Bridge> {
         if self.names.is_empty() {
             self.faults.push(
-                "no text names a bridge: paste the output of `xmpp callbridge list`, or the fields of a bridge's form".to_owned(),
+                "the input contains no bridge: paste the output of `xmpp callbridge list`, or the fields of a bridge's settings page".to_owned(),
             );
         }
         let mut taken = BTreeSet::new();
@@ -184,17 +184,16 @@ impl Merging {
             if !is_good(&name) {
                 let proposal = proposal(&name, &self.names);
                 self.faults.push(format!(
-                    "bridge {former}: its name cannot stay, as it becomes a label of DNS names (a-z, 0-9 and '-', at most {MAX_NAME}): \
-                     --rename '{former}={proposal}', and give the bridge that name too"
+                    "bridge {former}: the name must be a DNS label (a-z, 0-9 and '-', at most {MAX_NAME} characters): pass --rename '{former}={proposal}', and set the same name on the bridge"
                 ));
             } else if !taken.insert(name.clone()) {
                 self.faults.push(format!(
-                    "bridge {former}: another bridge becomes {name} too: give one of them another name with --rename"
+                    "bridge {former}: another bridge would also be named {name}: rename one of them with --rename"
                 ));
             }
             if !name.eq_ignore_ascii_case(former) {
                 self.notes.push(format!(
-                    "bridge {former} becomes {name}: its form must say so too"
+                    "bridge {former} becomes {name}: set the new name on the bridge's settings page"
                 ));
             }
             let secret = |of: &Secrets| of.get(former).map(|said| said.value.clone());
@@ -207,7 +206,7 @@ impl Merging {
         let unknown = options.renamed.keys();
         let unknown = unknown.filter(|name| self.spelled(name).is_none());
         let unknown: Vec<String> = unknown
-            .map(|name| format!("--rename {name}: no text names that bridge"))
+            .map(|name| format!("--rename {name}: the input contains no such bridge"))
             .collect();
         self.faults.extend(unknown);
         bridges
@@ -236,7 +235,7 @@ impl Merging {
             .filter(|name| !self.secrets.contains_key(*name))
         {
             self.notes.push(format!(
-                "bridge {name}: no text shows its secret, so it gets a new one, which its form must be given"
+                "bridge {name}: the input contains no secret, so the bridge gets a new one; enter it on the bridge's settings page"
             ));
         }
     }
@@ -252,7 +251,7 @@ impl Merging {
         }
         if matches!(peers.len(), 2 | 4 | 6 | 8..) {
             self.notes.push(format!(
-                "{} servers were found: an even number survives no more failures than one fewer, so the manifest has another number",
+                "{} servers were found; the manifest uses an odd number, because an even number adds no fault tolerance",
                 peers.len()
             ));
         }
@@ -270,7 +269,7 @@ fn keep(
 ) -> Option<String> {
     if let Some(said) = known.get(&name) {
         return (said.value != *secret).then(|| format!(
-            "bridge {name}: {place} has another {what} than {}: leave the wrong one out (the right one is what the bridge itself has)",
+            "bridge {name}: {place} has a different {what} than {}: keep only the value that is configured on the bridge",
             said.place
         ));
     }

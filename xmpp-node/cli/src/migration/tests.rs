@@ -114,7 +114,7 @@ fn settings_with_a_colon_and_forms_with_labels_are_read() {
         (Some("x.key"), None)
     );
     assert!(
-        found.notes[0].contains("connects to 10.0.0.7:5223 alone"),
+        found.notes[0].contains("connects only to 10.0.0.7:5223"),
         "{:?}",
         found.notes
     );
@@ -136,11 +136,11 @@ fn what_contradicts_itself_is_refused_by_name_and_without_a_secret() {
     let table: [(Vec<&str>, &str); 9] = [
         (
             vec![&twice],
-            "bridge cb1: one:6 has another secret than one:3",
+            "bridge cb1: one:6 has a different secret than one:3",
         ),
         (
             vec![confirmed],
-            "bridge cb1: one:4 has another secret than one:3",
+            "bridge cb1: one:4 has a different secret than one:3",
         ),
         (
             vec![LIST, &other_domain],
@@ -155,12 +155,12 @@ fn what_contradicts_itself_is_refused_by_name_and_without_a_secret() {
             "internationalised label",
         ),
         (vec!["Callbridge : \u{0431}\nDomain : a.test\n"], "=bridge'"),
-        (vec!["Callbridge : cb1\n"], "no text has a domain"),
+        (vec!["Callbridge : cb1\n"], "contains no domain"),
         (
             vec!["Callbridge : cb1\nDomain : a b\n"],
             "domain a b: must be a DNS name",
         ),
-        (vec![STATUS], "no text names a bridge"),
+        (vec![STATUS], "contains no bridge"),
     ];
     for (texts, expected) in table {
         let told = reading(&texts).expect_err(expected);
@@ -233,7 +233,7 @@ fn the_manifest_and_the_script_hold_what_was_read() {
         "  domain: \"example.test\"\n",
         "  replicas: 3\n",
         "    - name: \"cb2\"\n      secretRef:\n        name: \"conf-imported-cb2\"\n",
-        "showed cluster.cer with the key cluster.key",
+        "used cluster.cer with the key cluster.key",
     ] {
         assert!(yaml.contains(line), "{line} in {}", *yaml);
     }
@@ -267,7 +267,7 @@ fn a_secret_that_lost_its_line_ends_is_neither_changed_nor_told() {
     let secret = "Callbridge : cb1\nSecret : DummySecretNumber01 Callbridge : cb2\nDomain : a.test";
     for text in [joined.as_str(), glued, secret] {
         let said = reading(&[text]).expect_err("refused");
-        assert!(said.contains("several lines have become one"), "{said}");
+        assert!(said.contains("line breaks are missing"), "{said}");
         assert!(!said.contains("Dummy"), "{said}");
     }
 }

@@ -33,9 +33,7 @@ pub fn manifest(deployment: &Deployment, cluster: &str) -> Zeroizing<String> {
         let key = deployment.files.key.as_deref().unwrap_or("its key");
         let _ = write!(
             text,
-            "  # The former servers showed {} with the key {}. To go on with that certificate:\n  \
-             #   kubectl create secret tls {cluster}-tls --cert=FILE --key=FILE\n  \
-             # and here:\n  #   tls: {{secretRef: {{name: {cluster}-tls}}}}\n",
+            "  # The previous servers used {} with the key {}. To keep that certificate, run:\n  #   kubectl create secret tls {cluster}-tls --cert=FILE --key=FILE\n  # and add:\n  #   tls: {{secretRef: {{name: {cluster}-tls}}}}\n",
             comment(certificate),
             comment(key)
         );
@@ -57,15 +55,14 @@ pub fn commands(deployment: &Deployment) -> Zeroizing<String> {
     let mut text = Zeroizing::new(String::from("#!/bin/sh\n"));
     let _ = write!(
         text,
-        "# The bridges of {}, for one node of the new cluster; all nodes know them then. It holds secrets: delete it when it ran.\n\
-         # Its arguments go to `xmpp`, such as --node DIR.\nset -eu\n",
+        "# Adds the bridges of {}. Run this script on one node of the new cluster, then delete it, because it contains secrets.\n# Arguments such as --node DIR are passed to `xmpp`.\nset -eu\n",
         deployment.domain
     );
     if let Some(certificate) = &deployment.files.certificate {
         let key = deployment.files.key.as_deref().unwrap_or("its key");
         let _ = writeln!(
             text,
-            "# The former servers showed {} with the key {}: `component.certificate` and `component.key` in the configuration.",
+            "# The previous servers used {} with the key {}. To keep them, set `component.certificate` and `component.key`.",
             comment(certificate),
             comment(key)
         );

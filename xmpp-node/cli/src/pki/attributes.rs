@@ -49,7 +49,7 @@ impl FromStr for Attribute {
             .ok_or_else(|| format!("is not KEY:VALUE, as in CN:example.test; keys: {KEYS}"))?;
         if value.is_empty() || value.trim() != value || value.contains(char::is_control) {
             return Err(format!(
-                "the value of {key} must not be empty, nor begin or end with a blank, nor hold control characters"
+                "the value of {key} must not be empty, begin or end with a space, or contain control characters"
             ));
         }
         let part = match key.to_ascii_lowercase().as_str() {
@@ -64,7 +64,7 @@ impl FromStr for Attribute {
                 let names = value.split(',').map(|name| name.trim().parse());
                 return names.collect::<Result<_, _>>().map(Self::Names);
             }
-            _ => return Err(format!("{key} is no key; keys: {KEYS}")),
+            _ => return Err(format!("{key} is not a valid key; keys: {KEYS}")),
         };
         part.check(value)?;
         Ok(Self::Subject(part, value.to_owned()))
@@ -94,15 +94,15 @@ impl Part {
         let (key, length) = (self.key(), value.chars().count());
         match self {
             Self::Country if length != 2 || !value.bytes().all(|b| b.is_ascii_uppercase()) => {
-                Err("C must be the two capital letters of a country, as in C:NO".to_owned())
+                Err("C must be a country code of two capital letters, as in C:NO".to_owned())
             }
             Self::Email if !value.is_ascii() || !value.contains('@') => {
                 Err("emailAddress must be an address in ASCII".to_owned())
             }
             Self::CommonName if length > most => Err(format!(
-                "CN has at most {most} characters: take a shorter name there, and this one in subjectAltName"
+                "CN can have at most {most} characters: use a shorter CN, and put this name in subjectAltName"
             )),
-            _ if length > most => Err(format!("{key} has at most {most} characters")),
+            _ if length > most => Err(format!("{key} can have at most {most} characters")),
             Self::CommonName => value.parse::<Name>().map(drop),
             _ => Ok(()),
         }
@@ -176,7 +176,7 @@ impl Template {
         let common = subject.iter().find(|(part, _)| *part == Part::CommonName);
         let Some((_, common)) = common else {
             return usage(
-                "CN is missing: the domain of the certificate, as in CN:example.test".to_owned(),
+                "CN is missing: specify the certificate's domain, as in CN:example.test".to_owned(),
             );
         };
         names.insert(0, common.parse().map_err(Failure::Usage)?);
@@ -256,7 +256,10 @@ mod tests {
             ("OU:x", "CN is missing"),
             ("CN:a.test CN:b.test", "CN is given twice"),
             ("CN=a.test", "is not KEY:VALUE"),
-            ("CM:a.test", "CM is no key; keys: CN, subjectAltName"),
+            (
+                "CM:a.test",
+                "CM is not a valid key; keys: CN, subjectAltName",
+            ),
             ("CN:", "must not be empty"),
             ("CN:a_b.test", "neither an IP address nor a DNS name"),
             ("CN:a.test subjectAltName:b.test,,c.test", "\"\" is neither"),

@@ -72,7 +72,7 @@ pub(super) fn judge(
         .ok_or_else(|| "no certificate".to_owned())?;
     if own.len() + bundle.len() > MAX_CERTIFICATES {
         return Err(format!(
-            "with the bundle there are more than {MAX_CERTIFICATES} certificates, which are no chain"
+            "the chain is too long: it has more than {MAX_CERTIFICATES} certificates, including the bundle"
         ));
     }
     let leaf = Placed::read(leaf, "the certificate".to_owned())?;
@@ -121,32 +121,32 @@ impl Findings {
     fn leaf(&mut self, leaf: &Placed<'_>, name: Option<&str>) {
         if leaf.facts.ca {
             self.fault(
-                format!("{} is that of a certificate authority", leaf.title()),
-                "take the certificate that was issued for this server; with openssl, make it with basicConstraints=CA:FALSE",
+                format!("{} is a CA certificate", leaf.title()),
+                "use the certificate that was issued for this server; with openssl, create it with basicConstraints=CA:FALSE",
             );
         }
         if let Some(key) = leaf.unusable_key() {
             self.fault(
-                format!("{} has {key}, which no node can use", leaf.title()),
-                "make a new key: ECDSA on P-256 or P-384, Ed25519, or RSA of 2048, 3072 or 4096 bits",
+                format!("{} has {key}, which is not supported", leaf.title()),
+                "create a new key: ECDSA on P-256 or P-384, Ed25519, or RSA with 2048, 3072 or 4096 bits",
             );
         }
         let uses = leaf.parsed.extended_key_usage().ok().flatten();
         if uses.is_some_and(|uses| !uses.value.server_auth && !uses.value.any) {
             self.fault(
                 format!("{} is not for servers (extendedKeyUsage)", leaf.title()),
-                "have it issued for servers (serverAuth)",
+                "request a certificate for server authentication (serverAuth)",
             );
         }
         let names = leaf.facts.names.join(", ");
         match name {
             _ if names.is_empty() => self.fault(
-                format!("{} has no subjectAltName: nobody looks for names in the subject any more", leaf.title()),
-                "make the request with subjectAltName, and see that the authority keeps it (openssl: -copy_extensions copy)",
+                format!("{} has no subjectAltName, and clients ignore names in the subject", leaf.title()),
+                "include subjectAltName in the request, and make sure that the CA copies it (openssl: -copy_extensions copy)",
             ),
             Some(name) if !is_valid_for(leaf.der, name) => self.fault(
                 format!("{} is not valid for {name}, only for {names}", leaf.title()),
-                format!("have one issued whose subjectAltName has {name}"),
+                format!("request a certificate whose subjectAltName includes {name}"),
             ),
             _ => {}
         }
@@ -158,13 +158,13 @@ impl Findings {
         let mut last = leaf;
         if leaf.is_last() {
             self.warnings.push(format!(
-                "{} is signed by itself: not for production, as nobody vouches for it",
+                "{} is self-signed and not for production use",
                 leaf.title()
             ));
             if issuers.iter().all(|placed| placed.der != leaf.der) {
                 self.fault(
-                    format!("{} is signed by itself and not in the bundle", leaf.title()),
-                    "have it issued by an authority, or use it as the bundle to try things",
+                    format!("{} is self-signed and not in the bundle", leaf.title()),
+                    "request a certificate from a CA; for testing, use the certificate as its own bundle",
                 );
             }
         }
@@ -182,10 +182,10 @@ impl Findings {
             if !last.may_issue() {
                 self.fault(
                     format!(
-                        "{} issued another but is not that of a certificate authority",
+                        "{} issued another certificate but is not a CA certificate",
                         last.title()
                     ),
-                    "have the certificate below it issued by an authority",
+                    "have a CA reissue the certificate that this one signed",
                 );
             }
             path.push(at);
@@ -201,7 +201,7 @@ impl Findings {
                     namesake.title(),
                     placed.title()
                 ),
-                "ask the authority for the issuer's certificate of the same generation",
+                "ask the CA for the issuer certificate that matches the signing key",
             ),
             None => self.fault(
                 format!(
@@ -210,7 +210,7 @@ impl Findings {
                     placed.facts.issuer
                 ),
                 format!(
-                    "ask the authority for the certificate of {} and put it after that of {}",
+                    "ask the CA for the certificate of {} and put it after the certificate of {}",
                     placed.facts.issuer, placed.facts.subject
                 ),
             ),
@@ -225,7 +225,7 @@ impl Findings {
             let subjects = subjects.collect::<Vec<_>>().join("; ");
             self.fault(
                 "the bundle is in the wrong order".to_owned(),
-                format!("the issuing authority comes first, the root last: {subjects}"),
+                format!("put the issuing CA first and the root last: {subjects}"),
             );
         }
         let whole = path.last().map_or(leaf, |at| &issuers[*at]).is_last();
@@ -237,8 +237,8 @@ impl Findings {
                 }
             } else if whole && !path.contains(&at) {
                 self.fault(
-                    format!("{} is no part of the chain", placed.title()),
-                    "take it out of the bundle",
+                    format!("{} is not part of the chain", placed.title()),
+                    "remove the certificate from the bundle",
                 );
             }
         }
@@ -253,11 +253,11 @@ impl Findings {
         match placed.facts.state(now) {
             "expired" => self.fault(
                 format!("{} expired at {not_after}", placed.title()),
-                "have it renewed, and replace it in its file",
+                "renew the certificate, and replace it in its file",
             ),
             "not valid yet" => self.fault(
                 format!("{} is not valid before {not_before}", placed.title()),
-                "see that the clock is right, or wait",
+                "check the clock, or wait until the certificate is valid",
             ),
             _ => {}
         }
@@ -270,7 +270,7 @@ impl Findings {
                     "{} is signed with SHA-1 or MD5, which clients refuse",
                     placed.title()
                 ),
-                "have it issued with SHA-256",
+                "request a certificate signed with SHA-256",
             );
         }
     }
@@ -299,7 +299,7 @@ impl Findings {
         if let Err(error) = judged() {
             self.fault(
                 format!("clients will refuse {}: {error}", leaf.title()),
-                "ask the authority for certificates for TLS by RFC 5280: ECDSA or RSA of at least 2048 bits, SHA-256",
+                "ask the CA for TLS certificates that conform to RFC 5280, with SHA-256 and either ECDSA or RSA of at least 2048 bits",
             );
         }
     }

@@ -42,10 +42,7 @@ impl CsrCommand {
         let written = Written { file, key };
         Answer::of(output, &written, || {
             format!(
-                "Success: {} and {} are written\n\
-                 Next: have {name}.csr signed by a certificate authority, put the certificate beside it as {name}.crt and those of its\n\
-                 issuers into one file (issuing CA first, root last); then `pki match {name}.key {name}.crt` and\n\
-                 `pki verify {name}.crt BUNDLE`. Keep {name}.key to this machine.\n",
+                "Success: wrote {} and {}\nNext: have {name}.csr signed by a CA, and save the certificate as {name}.crt in the same directory.\nSave the CA certificates in one bundle (issuing CA first, root last). Then run `pki match {name}.key {name}.crt` and\n`pki verify {name}.crt BUNDLE`. Keep {name}.key on this machine.\n",
                 written.file, written.key
             )
         })
@@ -54,5 +51,5 @@ impl CsrCommand {
 
 /// The failure of rcgen, which happens only without random numbers.
 pub(super) fn local(error: rcgen::Error) -> Failure {
-    Failure::Local(format!("no key or certificate was made: {error}"))
+    Failure::Local(format!("cannot create the key or certificate: {error}"))
 }

@@ -113,7 +113,7 @@ impl KeyFacts {
     pub(super) fn read(key: &PrivateKeyDer<'_>) -> Result<Self, String> {
         let public = public_half(key)?;
         let (_, parsed) = SubjectPublicKeyInfo::from_der(&public)
-            .map_err(|error| format!("its public half cannot be read: {error}"))?;
+            .map_err(|error| format!("its public key cannot be read: {error}"))?;
         Ok(Self {
             key: kind_of_key(&parsed),
             key_sha256: fingerprint(&public),
@@ -125,7 +125,7 @@ impl KeyFacts {
 /// It is no certificate.
 pub(super) fn certificate(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     let parsed = X509Certificate::from_der(der);
-    let (_, parsed) = parsed.map_err(|error| format!("it is no certificate: {error}"))?;
+    let (_, parsed) = parsed.map_err(|error| format!("it is not a certificate: {error}"))?;
     Ok(parsed)
 }
 
@@ -133,7 +133,8 @@ pub(super) fn certificate(der: &[u8]) -> Result<X509Certificate<'_>, String> {
 /// It is no request.
 pub(super) fn request(der: &[u8]) -> Result<X509CertificationRequest<'_>, String> {
     let parsed = X509CertificationRequest::from_der(der);
-    let (_, parsed) = parsed.map_err(|error| format!("it is no request: {error}"))?;
+    let (_, parsed) =
+        parsed.map_err(|error| format!("it is not a certificate request: {error}"))?;
     Ok(parsed)
 }
 
@@ -185,7 +186,7 @@ fn kind_of_key(public: &SubjectPublicKeyInfo<'_>) -> String {
         },
         _ => match public.algorithm.algorithm.to_id_string().as_str() {
             "1.3.101.112" => "Ed25519".to_owned(),
-            other => format!("of the kind {other}"),
+            other => format!("of type {other}"),
         },
     }
 }

@@ -51,7 +51,7 @@ impl Dir {
         match self.0.is_dir() {
             true => Ok(()),
             false => Err(Failure::Usage(format!(
-                "{} is not a directory: name that of the node by --node DIR or XMPP_NODE",
+                "{} is not a directory: specify the node's directory with --node DIR or XMPP_NODE",
                 self.0.display()
             ))),
         }
@@ -68,7 +68,7 @@ impl Dir {
             .create(path);
         match made {
             Err(error) if !path.exists() => Err(Failure::Usage(format!(
-                "{}: cannot be made: {error}; name another directory by --node DIR or XMPP_NODE",
+                "{}: cannot be created: {error}; specify another directory with --node DIR or XMPP_NODE",
                 path.display()
             ))),
             _ => {
@@ -104,7 +104,7 @@ impl Dir {
                 ErrorKind::PermissionDenied => {
                     "run the command as root, or as the owner of the file"
                 }
-                _ => "`pki list` names what is in the node's directory",
+                _ => "`pki list` shows the files in the node's directory",
             };
             usage(format!("cannot be read: {error}; {next}"))
         };
@@ -177,7 +177,7 @@ impl Dir {
             && basename.starts_with(|c: char| c.is_ascii_alphanumeric());
         if !good {
             return Err(Failure::Usage(format!(
-                "{basename:?} is no name for files: 1 to 64 letters, digits, '.', '_' and '-', the first a letter or digit"
+                "{basename:?} is not a valid file name: use 1 to 64 letters, digits, '.', '_' and '-', beginning with a letter or digit"
             )));
         }
         let files = [
@@ -188,7 +188,7 @@ impl Dir {
             let path = self.path(name);
             if !force && std::fs::symlink_metadata(&path).is_ok() {
                 return Err(Failure::Usage(format!(
-                    "{} exists: take another name, or --force to replace it, which makes certificates for the old key useless",
+                    "{} exists: choose another name, or replace it with --force, which makes certificates for the old key unusable",
                     path.display()
                 )));
             }

@@ -1,4 +1,4 @@
-//! `pki inspect` shows the content of a file. Of a private key it shows only the public half.
+//! `pki show` shows the content of a file. Of a private key it shows only the public half.
 
 use std::fmt::Write as _;
 use std::time::SystemTime;

@@ -13,7 +13,7 @@ use crate::{Answer, Failure, Output};
 pub(super) struct MatchCommand {
     /// File with the private key.
     key: String,
-    /// File with a certificate, of which the first one counts, or with a request.
+    /// File with a certificate or request. Only the first certificate is checked.
     #[arg(value_name = "CERTIFICATE|CSR")]
     other: String,
 }
@@ -39,8 +39,7 @@ impl MatchCommand {
             (true, _) => format!("Success: {key} is the key of {other}\n"),
             (false, Some(at)) => format!("Fault: {other}: {}\n", misplaced_text(at + 1)),
             (false, None) => format!(
-                "Fault: {key} is not the key of {other}\n\
-                 Fix: take the key that the certificate was asked for with, or have a request of this key signed\n"
+                "Fault: {key} is not the key of {other}\nFix: use the key that the certificate was requested with, or request a new certificate for this key\n"
             ),
         })?;
         answer.found = !matches;

@@ -23,7 +23,7 @@ pub(super) struct SelfsignedCommand {
     /// As for `pki csr`: `CN:<domain>`, `subjectAltName:<name>,<name>...`
     #[arg(required = true, value_name = "KEY:VALUE")]
     attributes: Vec<Attribute>,
-    /// Days until it expires.
+    /// Validity period in days.
     #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(i64).range(1..=3650))]
     days: i64,
     /// Replace existing files.
@@ -48,14 +48,11 @@ impl SelfsignedCommand {
         // A closed standard error is no failure.
         let _ = writeln!(
             std::io::stderr(),
-            "Warning: {name}.crt is signed by itself: not for production, as nobody vouches for it. For that: `pki csr`"
+            "Warning: {name}.crt is self-signed and not for production use. To request a certificate from a CA, run `pki csr`"
         );
         let written = Written { file, key };
         Answer::of(output, &written, || {
-            format!(
-                "Success: {} and {} are written\n",
-                written.file, written.key
-            )
+            format!("Success: wrote {} and {}\n", written.file, written.key)
         })
     }
 }

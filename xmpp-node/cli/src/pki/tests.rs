@@ -141,13 +141,13 @@ fn what_cannot_be_used_is_named_with_a_way_out() {
         ("inspect der.cer", "openssl x509 -inform der"),
         ("inspect locked.key", "the key is encrypted"),
         ("inspect text", "holds no certificate, key or request"),
-        ("inspect odd.crt", "odd.crt: it is no certificate"),
+        ("inspect odd.crt", "odd.crt: it is not a certificate"),
         ("inspect large", "is larger than"),
         ("match odd.crt odd.crt", "holds no private key"),
-        ("csr ../x CN:example.test", "is no name for files"),
-        ("csr .x CN:example.test", "is no name for files"),
+        ("csr ../x CN:example.test", "is not a valid file name"),
+        ("csr .x CN:example.test", "is not a valid file name"),
         ("csr x", "required arguments were not provided"),
-        ("csr x CM:example.test", "CM is no key"),
+        ("csr x CM:example.test", "CM is not a valid key"),
         ("lst", "list"),
     ] {
         let said = refusal(&dir, line);

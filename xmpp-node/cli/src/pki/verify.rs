@@ -14,9 +14,9 @@ use crate::{Answer, Failure, Output};
 /// The two files, and a name.
 #[derive(Debug, Args)]
 pub(super) struct VerifyCommand {
-    /// File with the certificate; further certificates in it are the beginning of the bundle.
+    /// File with the certificate. Any additional certificates in the file are treated as the start of the bundle.
     certificate: String,
-    /// File with its issuers: the issuing CA, the intermediates, and the root last.
+    /// File with the CA chain: the issuing CA first, then any intermediates, and the root last.
     bundle: String,
     /// A name that the certificate must be valid for, such as the domain.
     #[arg(long)]
@@ -56,7 +56,7 @@ impl VerifyCommand {
     fn render(&self, verdict: &Verdict) -> String {
         let head = match (verdict.faults.is_empty(), verdict.chain.first()) {
             (true, Some(CertificateFacts { not_after, .. })) => {
-                format!("Success: {} is good until {not_after}\n", self.certificate)
+                format!("Success: {} is valid until {not_after}\n", self.certificate)
             }
             _ => String::new(),
         };

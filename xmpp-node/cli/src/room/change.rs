@@ -10,9 +10,9 @@ use crate::{Failure, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Change {
-    /// Name of the room, or its whole address if it is not in the default service.
+    /// Name of the room, or its full address if it is not in the default service.
     pub(super) name: String,
-    /// Make this address an owner. This option and the next four can be given several times.
+    /// Make this address an owner. All affiliation options can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     owner: Vec<String>,
     /// Make this address an admin.
@@ -25,13 +25,13 @@ pub(crate) struct Change {
     /// Ban this address or domain.
     #[arg(long, value_name = "ADDRESS")]
     outcast: Vec<String>,
-    /// Take the affiliation of this address away.
+    /// Remove the affiliation of this address.
     #[arg(long, value_name = "ADDRESS")]
     unaffiliate: Vec<String>,
-    /// File with the password that is needed to enter, `-` for standard input.
+    /// File with the room password, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// Ask for no password.
+    /// Remove the room password.
     #[arg(long, conflicts_with = "password_file")]
     no_password: bool,
     #[command(flatten)]
@@ -41,43 +41,44 @@ pub(crate) struct Change {
 /// The settings that a room service can give as defaults too.
 #[derive(Debug, Args)]
 pub(super) struct Settings {
-    /// Name of the room for people.
+    /// Display name of the room.
     #[arg(long, value_name = "TEXT")]
     title: Option<String>,
-    /// What the room is for.
+    /// Description of the room.
     #[arg(long, value_name = "TEXT")]
     description: Option<String>,
-    /// The most occupants [new room: 1000].
+    /// Maximum number of occupants [default: 1000].
     #[arg(long, value_name = "NUMBER")]
     max_occupants: Option<u32>,
-    /// Keep the room when it is empty [`room create`: true].
+    /// Keep the room when it is empty [default: true for `room add`].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     persistent: Option<bool>,
-    /// Show the room in the list of rooms [new room: true].
+    /// Show the room in the public room list [default: true].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     public: Option<bool>,
-    /// Let only members enter.
+    /// Allow only members to enter.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     members_only: Option<bool>,
-    /// Let only members speak, and others whom a moderator lets speak.
+    /// Allow only members and occupants who were granted voice to send messages.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     moderated: Option<bool>,
     /// Show real addresses to all occupants, not only to moderators.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     non_anonymous: Option<bool>,
-    /// Let all who may speak change the subject.
+    /// Allow participants to change the subject.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     change_subject: Option<bool>,
-    /// Let all occupants of a members-only room invite others.
+    /// Allow all occupants of a members-only room to invite others.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     allow_invites: Option<bool>,
-    /// Tell occupants that somebody logs the room.
+    /// Notify occupants that the room is publicly logged.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     logged: Option<bool>,
-    /// The lowest role that may send private messages: visitor, participant, moderator, or none for nobody [new room: visitor].
+    /// Minimum role for sending private messages: visitor, participant or moderator. `none` disables them [default:
+    /// visitor].
     #[arg(long, value_name = "ROLE", value_parser = named::<RoleName>)]
     private_messages: Option<RoleName>,
-    /// The roles whose presence all occupants see, with commas between them [new room: all three].
+    /// Comma-separated roles whose presence is broadcast to all occupants [default: all roles].
     #[arg(long, value_name = "ROLES", value_delimiter = ',', value_parser = named::<RoleName>)]
     broadcast_presence: Option<Vec<RoleName>>,
 }
@@ -98,7 +99,7 @@ impl Change {
                     .is_some_and(|other| other != affiliation)
                 {
                     return Err(Failure::Usage(format!(
-                        "{address} is given two affiliations"
+                        "{address} cannot have two affiliations"
                     )));
                 }
             }

@@ -19,26 +19,27 @@ pub(crate) enum ServiceCommand {
     List,
     /// Show the settings of a room service.
     Show {
-        /// Domain of the rooms.
+        /// Domain of the room service.
         #[arg(value_parser = typed_name)]
         domain: String,
     },
-    /// Offer chat rooms at a further domain.
+    /// Add a room service at a new domain.
     Add(Box<Rules>),
-    /// Change a room service. What is not named stays, a named list replaces the old one, and existing rooms keep their settings.
+    /// Change a room service. Omitted options keep their values, and list options replace the whole list. Existing
+    /// rooms keep their settings.
     Set {
         #[command(flatten)]
         rules: Box<Rules>,
-        /// Do not ask for confirmation at a terminal if the rooms of tenants end.
+        /// Skip the confirmation prompt when tenant rooms are removed.
         #[arg(long)]
         yes: bool,
     },
-    /// End a room service and all its rooms.
+    /// Remove a room service and all its rooms.
     Remove {
-        /// Domain of the rooms.
+        /// Domain of the room service.
         #[arg(value_parser = typed_name)]
         domain: String,
-        /// Do not ask for confirmation if rooms end.
+        /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
     },
@@ -46,31 +47,32 @@ pub(crate) enum ServiceCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct Rules {
-    /// Domain of the rooms.
+    /// Domain of the room service.
     #[arg(value_parser = typed_name)]
     domain: String,
-    /// Address, or domain of users, that may create rooms. This option and the next two can be given several times [new service: everybody may].
+    /// Address or user domain that is allowed to create rooms. Can be repeated [default: anyone].
     #[arg(long, value_name = "ADDRESS")]
     creator: Vec<String>,
-    /// Address that owns all rooms.
+    /// Address that owns all rooms. Can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     owner: Vec<String>,
-    /// Address or domain that may use the service, beside these owners [new service: everybody may].
+    /// Address or domain that is allowed to use the service, in addition to its owners. Can be repeated [default:
+    /// anyone].
     #[arg(long, value_name = "ADDRESS")]
     sender: Vec<String>,
-    /// Fields of the owners' form that they cannot change, such as persistentroom, with commas between them.
+    /// Comma-separated room configuration fields that owners cannot change, such as persistentroom.
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     fixed: Vec<String>,
     /// Open a new room before its owner has configured it.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     unlocked: Option<bool>,
-    /// Domains of tenants, each with rooms of its own, such as 'conference.*.example.test'.
+    /// Pattern for tenant domains, such as 'conference.*.example.test'. Each tenant has separate rooms.
     #[arg(long, value_name = "DOMAIN", value_parser = typed_name)]
     wildcard: Option<String>,
-    /// Begin these anew, with commas between them.
+    /// Comma-separated settings to reset.
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = ["creators", "owners", "senders", "fixed", "wildcard", "defaults"])]
     clear: Vec<String>,
-    #[command(flatten, next_help_heading = "Defaults of new rooms")]
+    #[command(flatten, next_help_heading = "Defaults for new rooms")]
     defaults: Settings,
 }
 
@@ -89,7 +91,7 @@ impl ServiceCommand {
                     all.iter().map(|it| &*it.domain),
                     "xmpp room service list",
                 );
-                Failure::refused(format!("no room service is at {domain}"), fix)
+                Failure::refused(format!("room service {domain} does not exist"), fix)
             })
         };
         let service = match self {
@@ -111,8 +113,8 @@ impl ServiceCommand {
             Self::Add(rules) if known(&rules.domain).is_ok() => {
                 let domain = &rules.domain;
                 return Err(Failure::refused(
-                    format!("a room service is at {domain}"),
-                    format!("`xmpp room service set {domain}` changes it"),
+                    format!("room service {domain} already exists"),
+                    format!("change it with `xmpp room service set {domain}`"),
                 ));
             }
             Self::Add(rules) => {
@@ -125,7 +127,7 @@ impl ServiceCommand {
                 let addresses = rooms.rooms.iter().map(|room| room.jid.clone());
                 let ending = addresses.filter(|it| has(before, it) && !has(&after, it));
                 let erasure = Erasure {
-                    warning: "The rooms of tenants that the wildcard no longer matches end"
+                    warning: "Tenant rooms that no longer match the wildcard will be removed"
                         .to_owned(),
                     targets: &[],
                     rooms: &ending.collect::<Vec<_>>(),
@@ -148,7 +150,7 @@ impl ServiceCommand {
                     yes,
                 )
                 .await?;
-                let text = format!("there are no chat rooms at {domain} any more");
+                let text = format!("removed room service {domain}");
                 return done(
                     client,
                     output,
@@ -159,7 +161,7 @@ impl ServiceCommand {
             }
         };
         let text = format!(
-            "chat rooms are at {}, with these rules\n{}",
+            "chat rooms are at {}, with these settings:\n{}",
             service.domain,
             render(&service, &rooms).trim_end()
         );
@@ -298,10 +300,10 @@ fn render(service: &RoomService, rooms: &Rooms) -> String {
             .map(|it| format!(", for tenants {it}"))
             .unwrap_or_default(),
         some(&service.creators, "everybody"),
-        some(&service.owners, "none of all rooms"),
+        some(&service.owners, "none"),
         some(&service.senders, "everybody"),
         if service.unlocked {
-            "open at once"
+            "open immediately"
         } else {
             "locked until their owners have configured them"
         },

@@ -101,7 +101,7 @@ pub(super) async fn import(
     Answer::of(output, &imported, || {
         let kept = imported.kept.len();
         let mut text = format!(
-            "{}: {} added, {} with a new password, {kept} kept as they were\n",
+            "{}: {} added, {} with a new password, {kept} unchanged\n",
             if imported.doubts.is_empty() {
                 "Success"
             } else {
@@ -112,13 +112,12 @@ pub(super) async fn import(
         );
         if !imported.doubts.is_empty() {
             text += &format!(
-                "These lines were taken as they are, and their users may not be able to log in:\n  {}\n\
-                 Fix: correct the lines that are wrong, and import the file again with --replace\n",
+                "These lines were imported literally, and their users may not be able to log in:\n  {}\nFix: correct any wrong lines, and import the file again with --replace\n",
                 listed(imported.doubts.clone())
             );
         }
         if kept > 0 {
-            text.push_str("Fix: --replace gives those that are there the passwords of the file\n");
+            text.push_str("Fix: add --replace to overwrite the passwords of existing users\n");
         }
         text
     })
@@ -168,7 +167,7 @@ fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Fai
         match user(line).and_then(|(name, password)| Ok((placed(name, domains)?, password))) {
             Err(fault) => faults.push(format!("line {}: {fault}", at + 1)),
             Ok((name, _)) if !names.insert(name.clone()) => {
-                faults.push(format!("line {}: the name is there twice", at + 1));
+                faults.push(format!("line {}: duplicate user name", at + 1));
             }
             Ok((name, password)) => {
                 let doubt = doubts::doubt(&name, &password, users.is_empty());
@@ -178,14 +177,14 @@ fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Fai
         }
     }
     if faults.is_empty() && users.is_empty() {
-        faults.push("has no users: a line each, name:password".to_owned());
+        faults.push("has no users: expected one name:password entry per line".to_owned());
     }
     if faults.is_empty() {
         return Ok((users, doubts));
     }
     let faults = listed(faults);
     Err(Failure::Usage(format!(
-        "{}: nobody was added\n  {faults}",
+        "{}: no users were added\n  {faults}",
         file.display()
     )))
 }
@@ -198,9 +197,7 @@ fn placed(name: String, domains: &[DomainStatus]) -> Result<String, Cow<'static,
     match domains.iter().find(|it| it.name == domain) {
         Some(found) if found.first => Ok(short.to_owned()),
         Some(_) => Ok(name),
-        None => {
-            Err("the cluster has no such domain: `xmpp domain list` shows those that it has".into())
-        }
+        None => Err("the cluster has no such domain: see `xmpp domain list`".into()),
     }
 }
 
@@ -209,7 +206,7 @@ fn listed(mut lines: Vec<String>) -> String {
     let more = lines.len().saturating_sub(TOLD);
     lines.truncate(TOLD);
     if more > 0 {
-        lines.push(format!("and {more} lines more"));
+        lines.push(format!("and {more} more lines"));
     }
     lines.join("\n  ")
 }
@@ -226,18 +223,18 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     if HEADINGS.contains(&name.trim().to_lowercase().as_str())
         && password.trim().eq_ignore_ascii_case("password")
     {
-        return Err("is a heading: put # before it, or leave it out".into());
+        return Err("is a heading: remove it, or comment it out with #".into());
     }
     if let Some(fault) = request(name, password, false).fault() {
         return Err(format!("the {} {}", fault.key, fault.reason).into());
     }
     let name = super::normal(name)
-        .ok_or("the name has characters that no address may have, such as a blank")?;
+        .ok_or("the name has characters that are invalid in an address, such as a space")?;
     // The invisible characters that RFC 4013 allows do no harm, since it removes them.
     if prepared(password).is_none() {
         return Err(match password.chars().find(|c| is_unseen(*c)) {
             Some(unseen) => format!("the password {}", TextFault::Unseen(unseen.into())).into(),
-            None => "the password has characters that no password may have (RFC 4013)".into(),
+            None => "the password has characters that RFC 4013 prohibits".into(),
         });
     }
     Ok((name, Zeroizing::new(password.to_owned())))
@@ -310,10 +307,10 @@ mod tests {
             (":x", "the name must have 1 to 1023 bytes"),
             ("a@b@c:x", "the name must have 1 to 1023 bytes"),
             ("a@third.test:x", "the cluster has no such domain"),
-            ("okone@First.test:x", "the name is there twice"),
+            ("okone@First.test:x", "duplicate user name"),
         ] {
             let told = read(&format!("okone:x\noktwo:x\n{line}\nlast:x\n")).expect_err(rule);
-            let wanted = format!("users: nobody was added\n  line 3: {rule}");
+            let wanted = format!("users: no users were added\n  line 3: {rule}");
             assert!(told.starts_with(&wanted), "{told:.200}");
             assert!(!told.contains("xxx"), "{told:.200}");
         }

@@ -21,7 +21,7 @@ pub(crate) struct List {
     /// List only users in this state.
     #[arg(long, value_name = "STATE")]
     only: Option<State>,
-    /// Print one line for each user, with its state and the nodes of its devices.
+    /// Print one line per user, with the state and the nodes that the user is connected to.
     #[arg(long)]
     table: bool,
 }
@@ -30,7 +30,7 @@ pub(crate) struct List {
 enum State {
     /// Users with a session.
     Online,
-    /// Users who may not log in.
+    /// Users whose login is disabled.
     Disabled,
 }
 
@@ -115,8 +115,8 @@ pub(crate) fn is_unknown(failure: &Failure) -> bool {
 pub(crate) fn newer(failure: Failure) -> Failure {
     match is_unknown(&failure) {
         true => Failure::refused(
-            "the node is of a release that cannot do this",
-            "upgrade it, or ask a member of release 0.3.0 or later",
+            "the node's release does not support this command",
+            "upgrade the node, or use a member that runs release 0.3.0 or later",
         ),
         false => failure,
     }
@@ -147,7 +147,7 @@ pub(super) async fn require(client: &AdminClient, name: &str) -> Result<(), Fail
         return Ok(());
     }
     let fix = instead(name, users.iter().map(|user| &*user.name), "xmpp user list");
-    Err(Failure::refused(format!("no user is named {name}"), fix))
+    Err(Failure::refused(format!("user {name} does not exist"), fix))
 }
 
 /// Scripts read these lines, so they stay as the releases print them.
@@ -217,7 +217,7 @@ pub(super) fn render(user: &UserDetails) -> String {
     let state = match user.disabled {
         Some(_) if erased.is_some() => "disabled, and its erasure is pending",
         Some(DisabledBy::Administrator) => "disabled by an administrator",
-        Some(DisabledBy::Directory) => "disabled, since it has left the directory",
+        Some(DisabledBy::Directory) => "disabled, because the user is no longer in the directory",
         None => presence(user.devices.len()),
     };
     let log_in = match (user.directory, user.keys.as_slice()) {
@@ -236,10 +236,10 @@ pub(super) fn render(user: &UserDetails) -> String {
         ("Waiting", user.waiting.to_string()),
     ];
     let devices = user.devices.iter().map(|it| {
-        let place = it.node.as_ref().map_or_else(
-            || "without a stream".to_owned(),
-            |node| format!("at {node}"),
-        );
+        let place = it
+            .node
+            .as_ref()
+            .map_or_else(|| "disconnected".to_owned(), |node| format!("at {node}"));
         (
             "Device",
             format!(

@@ -15,10 +15,10 @@ pub(crate) struct LockOut {
     /// Name or address of the user.
     #[arg(value_parser = typed_user)]
     name: String,
-    /// File with the new password, `-` for standard input [default: a prompt, or standard input].
+    /// File with the new password, or `-` for standard input [default: a prompt, or standard input].
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// Disable the user instead of setting a password. This is the default for users of a directory.
+    /// Disable the user instead of setting a password. This is the default for directory users.
     #[arg(long, conflicts_with = "password_file")]
     disable: bool,
     #[command(flatten)]
@@ -50,7 +50,7 @@ impl LockOut {
             prompt::confirmed(&warning, "lock", "--yes")?;
         }
         let password = (!disables).then(|| new_password(file)).transpose()?;
-        let text = format!("{name} has no session and no push registration, and {effect}");
+        let text = format!("ended all sessions and push registrations of {name}; {effect}");
         done(
             client,
             output,

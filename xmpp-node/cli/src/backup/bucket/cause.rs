@@ -9,10 +9,10 @@ use crate::Failure;
 /// Stores refuse requests whose time differs from their own by more than a quarter of an hour.
 const CLOCKS_AGREE: SignedDuration = SignedDuration::from_mins(10);
 const CHECK_URL: &str =
-    "check the URL of the store (--endpoint), HTTPS_PROXY, and the network between here and there";
+    "check the S3 endpoint URL (--endpoint), HTTPS_PROXY, and the network connection";
 const CHECK_IDENTITY: &str =
-    "check the workload identity: its token, its role, and that the role trusts it";
-const SET_CLOCK: &str = "set the clock; a time service such as chrony keeps it right";
+    "check the token and role of the workload identity, and the trust policy of the role";
+const SET_CLOCK: &str = "correct the clock, and synchronize it with a time service such as chrony";
 
 /// What a store was asked to do.
 #[derive(Clone, Copy, Debug)]
@@ -48,16 +48,32 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
             let (why, fix) = explained(answer, bucket, operation);
             (format!("{why} ({})", answer.quoted()), fix)
         }
-        (Some(answer), _) => (format!("gives no credentials ({})", answer.quoted()), CHECK_IDENTITY.to_owned()),
+        (Some(answer), _) => (
+            format!("returned no credentials ({})", answer.quoted()),
+            CHECK_IDENTITY.to_owned(),
+        ),
         // The token of the identity could not be read.
-        (None, _) if origin.is_empty() => return Failure::refused(format!("there are no credentials for the bucket: {innermost}"), CHECK_IDENTITY),
+        (None, _) if origin.is_empty() => {
+            return Failure::refused(
+                format!("there are no credentials for the bucket: {innermost}"),
+                CHECK_IDENTITY,
+            );
+        }
         (None, _) if innermost.is::<tokio::time::error::Elapsed>() => return silent(origin),
         (None, Some(rustls::Error::InvalidCertificate(_))) => (
             innermost.to_string(),
-            "if the store has a certificate of your own CA, let AWS_CA_BUNDLE name the file of that CA".to_owned(),
+            "if the S3 endpoint uses a private CA, set AWS_CA_BUNDLE to the file of that CA"
+                .to_owned(),
         ),
-        (None, Some(rustls::Error::InvalidMessage(_))) => (innermost.to_string(), "if the store does not use TLS, its URL begins with http://".to_owned()),
-        (None, _) => (innermost.to_string(), if *is_store { CHECK_URL } else { CHECK_IDENTITY }.to_owned()),
+        (None, Some(rustls::Error::InvalidMessage(_))) => (
+            innermost.to_string(),
+            "if the S3 endpoint does not use TLS, specify a URL that begins with http://"
+                .to_owned(),
+        ),
+        (None, _) => (
+            innermost.to_string(),
+            if *is_store { CHECK_URL } else { CHECK_IDENTITY }.to_owned(),
+        ),
     };
     Failure::refused(format!("{origin}: {why}"), fix)
 }
@@ -72,39 +88,70 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
     let (verb, right) = operation.described();
     let (why, fix): (String, &str) = match answer.code.as_deref() {
         Some(_) if answer.status == 403 && answer.ahead.abs() > CLOCKS_AGREE => (
-            format!("the clock of this machine differs from the store's by {} minutes", answer.ahead.as_mins()),
+            format!(
+                "the clocks of this machine and the S3 service differ by {} minutes",
+                answer.ahead.as_mins()
+            ),
             SET_CLOCK,
         ),
-        Some("RequestTimeTooSkewed") => ("the clock of this machine differs too much from the store's".into(), SET_CLOCK),
+        Some("RequestTimeTooSkewed") => (
+            "the clocks of this machine and the S3 service differ too much".into(),
+            SET_CLOCK,
+        ),
         Some("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity") => (
-            "the store does not accept the credentials".into(),
+            "the S3 service does not accept the credentials".into(),
             "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
         ),
-        Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => ("the credentials are no longer valid".into(), "get new ones, AWS_SESSION_TOKEN included"),
-        Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => ("the store wants the bucket in its host name".into(), "use --virtual-host"),
-        Some("AccessDenied" | "AllAccessDisabled") => (
-            format!("the owner of these credentials may not {verb} bucket {bucket}"),
-            &format!("if the store's message names no other cause, allow {right}"),
+        Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => (
+            "the credentials are no longer valid".into(),
+            "renew the credentials, including AWS_SESSION_TOKEN",
         ),
-        Some("NoSuchBucket") => (format!("there is no bucket {bucket}"), "create it, or correct its name"),
-        Some("NoSuchKey") => (format!("there is no such backup in bucket {bucket}"), "name the folder: then the newest backup is taken"),
-        Some("PermanentRedirect" | "TemporaryRedirect" | "AuthorizationHeaderMalformed" | "AuthorizationQueryParametersError" | "IllegalLocationConstraintException") => (
+        Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => (
+            "the S3 service requires the bucket name in the host name".into(),
+            "use --virtual-host",
+        ),
+        Some("AccessDenied" | "AllAccessDisabled") => (
+            format!("these credentials have no permission to {verb} bucket {bucket}"),
+            &format!("unless the S3 error shows another cause, allow {right}"),
+        ),
+        Some("NoSuchBucket") => (
+            format!("there is no bucket {bucket}"),
+            "create it, or correct its name",
+        ),
+        Some("NoSuchKey") => (
+            format!("there is no such backup in bucket {bucket}"),
+            "specify only the prefix to select the newest backup",
+        ),
+        Some(
+            "PermanentRedirect"
+            | "TemporaryRedirect"
+            | "AuthorizationHeaderMalformed"
+            | "AuthorizationQueryParametersError"
+            | "IllegalLocationConstraintException",
+        ) => (
             format!("bucket {bucket} is in another region"),
             &match &answer.region {
                 Some(region) => format!("use --region {region}"),
-                None => "name its region by --region or AWS_REGION".to_owned(),
+                None => "set the bucket's region with --region or AWS_REGION".to_owned(),
             },
         ),
         _ if answer.status == 501 => (
-            "the store does not implement a part of the request, most likely its checksum".into(),
+            "the S3 service does not support part of the request, most likely its checksum".into(),
             "set AWS_REQUEST_CHECKSUM_CALCULATION=when_required",
         ),
         _ if answer.status.is_server_error() || answer.status == 429 => (
-            "the store, or a proxy in front of it, has a difficulty that several attempts did not outlast".into(),
-            "try again in some minutes",
+            "the S3 service or its proxy still returned a server error after several attempts"
+                .into(),
+            "try again in a few minutes",
         ),
-        Some(_) => (format!("the request to {verb} bucket {bucket} was refused"), "correct what the store's message names, and try again"),
-        None => ("does not answer as an S3-compatible store does".into(), "--endpoint takes the URL of the store's S3 API, not that of its web pages"),
+        Some(_) => (
+            format!("the request to {verb} bucket {bucket} was refused"),
+            "correct the problem in the S3 error message, and try again",
+        ),
+        None => (
+            "is not an S3-compatible endpoint".into(),
+            "set --endpoint to the URL of the S3 API, not of the web console",
+        ),
     };
     (why, fix.to_owned())
 }
@@ -124,7 +171,7 @@ mod tests {
                 403,
                 "AccessDenied",
                 0,
-                "may not write to bucket b",
+                "no permission to write to bucket b",
                 "s3:PutObject",
             ),
             (
@@ -143,7 +190,7 @@ mod tests {
                 "--region eu-1",
             ),
             (501, "NotImplemented", 0, "checksum", "when_required"),
-            (503, "SlowDown", 0, "a difficulty", "again"),
+            (503, "SlowDown", 0, "a server error", "again"),
         ] {
             let text = format!(
                 "<Error><Code>{code}</Code><Message>a &amp;\nb</Message><Region>eu-1</Region></Error>"

@@ -41,7 +41,7 @@ pub(super) fn choose(
         {
             return Err(Failure::refused(
                 format!("{name} has a line break or another control character"),
-                "set it to its value alone",
+                "remove the extra characters from the variable",
             ));
         }
         let builder = with_variables(with_variables(builder, needed), further);

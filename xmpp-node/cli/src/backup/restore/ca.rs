@@ -55,7 +55,7 @@ impl Outcome {
                 "The domain CA is restored, so clients and bridges trust this cluster as before. The internal CA is new.\n"
             }
             Self::Declined => {
-                "The domain CA of the backup was left out: give clients and bridges the CA of this node.\n"
+                "The domain CA of the backup was not restored. Configure clients and bridges to trust this node's CA.\n"
             }
             Self::NotInBackup | Self::Unused | Self::Unknown => "",
         }
@@ -65,16 +65,16 @@ impl Outcome {
         let (problem, fix) = match self {
             Self::Restored | Self::Declined => return None,
             Self::NotInBackup => (
-                "the backup has no domain CA, so this cluster has a new one; clients and bridges that trust only a former CA will refuse it",
-                "before you invite other hosts, copy the four files domain-* of a former member into this node's directory; or give clients and bridges the new domain-ca.crt",
+                "the backup has no domain CA, so this cluster has a new one; clients and bridges that trust only a previous CA will refuse it",
+                "before you invite other hosts, copy the four domain-* files from a previous member into this node's directory; or give clients and bridges the new domain-ca.crt",
             ),
             Self::Unused => (
                 "this node's certificate is not from the domain CA in the backup; clients and bridges that trust only that CA will refuse it",
-                "to use that CA, restore on a node prepared by `xmpp init <domain> --for-restore`; if this node is one, its log has the cause",
+                "to use that CA, restore on a node prepared with `xmpp init <domain> --for-restore`; if you already did, check the node's log",
             ),
             Self::Unknown => (
-                "the backup has a domain CA, and this command cannot read the node's certificate to see whether it is from that CA",
-                "`xmpp backup ca <place> <folder>` writes that CA out; only a node prepared by `xmpp init <domain> --for-restore` takes it by itself",
+                "cannot read the node's certificate to check whether the domain CA in the backup issued it",
+                "extract the CA with `xmpp backup ca <place> <directory>`; it is restored automatically only on a node prepared with `xmpp init <domain> --for-restore`",
             ),
         };
         Some(Warning {

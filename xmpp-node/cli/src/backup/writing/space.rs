@@ -115,7 +115,7 @@ impl Folder<'_> {
             ByteSize(backups.iter().map(|it| self.size(it.name)).sum())
         };
         let mut problem = format!(
-            "{}: no space is left for a new backup beside the {} of this cluster ({})",
+            "{}: no space is left for a new backup in addition to the {} of this cluster ({})",
             self.path.display(),
             own.len(),
             bytes(&own)

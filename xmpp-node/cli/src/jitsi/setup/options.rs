@@ -30,7 +30,7 @@ impl Setup {
         jitsi.login = self.login(jitsi.login)?;
         jitsi.guests = (jitsi.guests || self.guests) && !self.no_guests;
         if jitsi.guests && jitsi.login == JitsiLogin::Anonymous {
-            let text = "--guests needs --passwords, a directory or the keys of tokens; without them everybody may log in";
+            let text = "--guests needs --passwords, a directory or token keys; without these, anyone can already log in";
             return Err(Failure::Usage(text.to_owned()));
         }
         for (program, name, file) in [
@@ -65,7 +65,7 @@ impl Setup {
         };
         match (self.tokens.read(tokens)?, self.directory.read(directory)?) {
             (Some(_), Some(_)) => Err(Failure::Usage(
-                "participants log in either by tokens or by a directory".to_owned(),
+                "token login and directory login cannot be combined".to_owned(),
             )),
             (Some(tokens), None) => Ok(JitsiLogin::Tokens {
                 tokens,
@@ -81,7 +81,7 @@ impl Setup {
 fn password(file: Option<&Path>, program: &str) -> Result<Secret, Failure> {
     if file.is_none() && !std::io::stdin().is_terminal() {
         return Err(Failure::Usage(format!(
-            "the password of {program} is missing: give it by --{program}-password-file"
+            "the password of {program} is missing: specify it with --{program}-password-file"
         )));
     }
     prompt::secret(file, &format!("Password of {program}"))

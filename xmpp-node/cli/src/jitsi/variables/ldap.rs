@@ -30,7 +30,7 @@ pub(super) fn directory(env: &mut Reader<'_>) -> Directory {
     if filter.replace("%u", "").contains('%') {
         env.refuse(
             "LDAP_FILTER",
-            "may have %u and %U only: write the domain or the realm out",
+            "supports only the placeholders %u and %U: write the domain or realm literally",
         );
     }
     let tls = tls(env, &urls);
@@ -50,11 +50,14 @@ fn tls(env: &mut Reader<'_>, urls: &[String]) -> LdapTls {
     // saslauthd decides by the URL and by STARTTLS too: this only gives it a certificate of its own.
     env.switch("LDAP_USE_TLS", false);
     if !env.switch("LDAP_START_TLS", false) && urls.iter().all(|it| it.starts_with("ldap:")) {
-        env.doubt("LDAP_URL", "has no TLS, so passwords cross the network as they are: use ldaps://, or LDAP_START_TLS=1");
+        env.doubt(
+            "LDAP_URL",
+            "has no TLS, so passwords are sent unencrypted: use ldaps://, or LDAP_START_TLS=1",
+        );
         return LdapTls::Off;
     }
     if !env.is_set("LDAP_TLS_CHECK_PEER") {
-        env.doubt("LDAP_TLS_CHECK_PEER", "is not set. Unlike Jitsi's image, the nodes then verify the certificate; 0 switches that off");
+        env.doubt("LDAP_TLS_CHECK_PEER", "is not set. Unlike Jitsi's image, the nodes verify the certificate by default; set it to 0 to disable verification");
     }
     if env.switch("LDAP_TLS_CHECK_PEER", true) {
         LdapTls::Verified
@@ -68,14 +71,14 @@ fn authority(env: &mut Reader<'_>) -> Option<String> {
         .text("LDAP_TLS_CACERT_DIR")
         .is_some_and(|it| it.trim_end_matches('/') != "/etc/ssl/certs")
     {
-        env.refuse("LDAP_TLS_CACERT_DIR", "cannot be read by the nodes: put the CA into a file, and name that as LDAP_TLS_CACERT_FILE");
+        env.refuse("LDAP_TLS_CACERT_DIR", "cannot be read by the nodes: save the CA in a file, and set LDAP_TLS_CACERT_FILE to its path");
     }
     let file = env
         .text("LDAP_TLS_CACERT_FILE")
         .filter(|it| *it != "/etc/ssl/certs/ca-certificates.crt")?;
     let text = prompt::read_text(Path::new(file)).ok();
     if text.is_none() {
-        env.refuse("LDAP_TLS_CACERT_FILE", "cannot be read: it must name the file as this machine has it, not as Prosody's container does");
+        env.refuse("LDAP_TLS_CACERT_FILE", "cannot be read: use the file's path on this machine, not its path in the Prosody container");
     }
     text.map(|it| it.to_string())
 }

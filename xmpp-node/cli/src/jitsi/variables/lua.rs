@@ -43,7 +43,7 @@ pub(super) fn read(env: &mut Reader<'_>, features: &mut JitsiFeatures) -> Lua {
     if features.all_moderators && env.is_set("JWT_ACCEPTED_ALLOWNER_ISSUERS") {
         env.refuse(
             "JWT_ACCEPTED_ALLOWNER_ISSUERS",
-            "muc_allowners cannot be limited to some issuers here",
+            "this server cannot restrict muc_allowners to specific issuers",
         );
     }
     lua
@@ -62,7 +62,7 @@ fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFe
         _ if REPORTING.split(' ').any(|it| it == module) => {
             return env.skip(
                 format!("{module} in {name}"),
-                "this server lacks the module, which only reports",
+                "this reporting-only module is not supported",
             );
         }
         _ => {
@@ -83,7 +83,7 @@ fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFe
         env.refuse(
             name,
             &format!(
-                "{module} is a rule for whole conferences: name it in {CONFERENCES}, or remove it"
+                "{module} applies to whole conferences: move it to {CONFERENCES}, or remove it"
             ),
         );
     }
@@ -127,12 +127,14 @@ fn option(
         ("cross_domain_bosh" | "cross_domain_websocket", Ok(true)) => {
             env.skip(
                 format!("{key} in {name}"),
-                "clients.websocket_origins decides which pages may connect",
+                "allowed origins are set by clients.websocket_origins",
             );
         }
         _ => env.refuse(
             name,
-            &format!("this server has no counterpart of {key} with that value there; {REMOVE}"),
+            &format!(
+                "this server does not support {key} with that value in this variable; {REMOVE}"
+            ),
         ),
     }
 }
@@ -164,7 +166,7 @@ pub(super) fn unescaped(text: &str, quote: char) -> Option<String> {
 }
 
 const CONFERENCES: &str = "XMPP_MUC_MODULES";
-const REMOVE: &str = "it may control access, so remove it only if you can do without it";
+const REMOVE: &str = "it may control access, so remove it only if you do not need it";
 /// Modules whose work this server always does, or does by another variable.
 const BUILT_IN: &str = "persistent_lobby presence_identity muc_hide_all muc_meeting_id muc_password_whitelist jitsi_permissions \
     jitsi_session features_identity conference_duration external_services smacks bosh websocket ping";

@@ -67,7 +67,7 @@ impl<'a> Reader<'a> {
         if self.is_set(name) && self.read.insert(name) {
             match variable.origin {
                 Origin::File => {}
-                Origin::Environment => self.doubt(name, "has a part from the environment of this command, which must be the same for Compose"),
+                Origin::Environment => self.doubt(name, "uses a variable from this command's environment; Compose must have the same value"),
                 Origin::Undefined => self.refuse(name, UNDEFINED),
             }
             if let Some(unseen) = variable
@@ -85,7 +85,7 @@ impl<'a> Reader<'a> {
     pub(super) fn lua_secret(&mut self, name: &str) -> Option<Secret> {
         let secret = lua::unescaped(self.text(name)?, '"');
         if secret.is_none() {
-            self.refuse(name, "has a quote or a backslash that Prosody would not take literally: write \\\" and \\\\ for them");
+            self.refuse(name, "contains a quote or backslash that Prosody would interpret: escape them as \\\" and \\\\");
         }
         Some(Secret::new(secret.unwrap_or_default()))
     }
@@ -119,7 +119,7 @@ impl<'a> Reader<'a> {
             Some(_) => {
                 self.refuse(
                     name,
-                    "must be 1 or 0: Jitsi's images take unknown words for 1, even no and off",
+                    "must be 1 or 0: Jitsi's images treat unknown words as 1, including `no` and `off`",
                 );
                 default
             }
@@ -153,7 +153,7 @@ impl<'a> Reader<'a> {
             self.refuse(
                 name,
                 &format!(
-                    "must be {}: this server has nothing else",
+                    "must be {}: other values are not supported",
                     supported.join(" or ")
                 ),
             );
@@ -206,4 +206,4 @@ impl<'a> Reader<'a> {
 }
 
 /// The name after `$` is not shown, since it may be a part of a password.
-const UNDEFINED: &str = "refers by $ to a variable that is not defined above it. Define that one, or write the value that Jitsi's containers get; $$ is a dollar sign";
+const UNDEFINED: &str = "refers to a variable that is not defined earlier in the file. Define the variable, or write the literal value; use $$ for a dollar sign";

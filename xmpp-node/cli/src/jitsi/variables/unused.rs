@@ -9,12 +9,14 @@ pub(super) fn refuse_missing_features(env: &mut Reader<'_>) {
         if env.switch(name, false) {
             env.refuse(
                 name,
-                &format!("this server has no {feature}; set it to 0 if you can do without"),
+                &format!(
+                    "this server has no {feature}; set it to 0 if you do not need the feature"
+                ),
             );
         }
     }
     if env.switch("ENABLE_JVB_XMPP_SERVER", false) {
-        env.doubt("ENABLE_JVB_XMPP_SERVER", "keeps the videobridges at another XMPP server, so the cluster will report them as missing");
+        env.doubt("ENABLE_JVB_XMPP_SERVER", "connects the videobridges to another XMPP server, so the cluster will report them as missing");
     }
 }
 
@@ -34,12 +36,12 @@ pub(super) fn reason(name: &str) -> Option<&'static str> {
 const MISSING: [(&str, &str); 6] = [
     ("ENABLE_VISITORS", "visitors"),
     ("PROSODY_RESERVATION_ENABLED", "reservations"),
-    ("ENABLE_JAAS_COMPONENTS", "components of JaaS"),
+    ("ENABLE_JAAS_COMPONENTS", "JaaS components"),
     ("ENABLE_AUDIO_TRANSLATION", "audio translation"),
     ("PROSODY_ENABLE_S2S", "connections to other servers"),
     (
         "PROSODY_MUC_RESOURCE_VALIDATE_ANONYMOUS_STRICT",
-        "rule that ties the nick of a guest to its address",
+        "rule that binds a guest's nickname to the guest's address",
     ),
 ];
 
@@ -63,13 +65,13 @@ const REASONS: [(&str, &str); 20] = [
     ),
     (
         "AUTH_TYPE PROSODY_AUTH_TYPE PROSODY_GUEST_AUTH_TYPE ENABLE_GUESTS JWT_* LDAP_* MATRIX_*",
-        "the chosen way to log in does not use it",
+        "not used by the selected login method",
     ),
-    ("STUN_PORT TURN_* TURNS_*", "no relay uses it"),
-    ("XMPP_RECORDER_DOMAIN", "XMPP_HIDDEN_DOMAIN replaces it"),
+    ("STUN_PORT TURN_* TURNS_*", "not used by any relay"),
+    ("XMPP_RECORDER_DOMAIN", "replaced by XMPP_HIDDEN_DOMAIN"),
     (
         "XMPP_PORT PROSODY_HTTP_PORT",
-        "HAProxy listens there, and the nodes keep their ports",
+        "HAProxy listens on this port; the nodes' ports are unchanged",
     ),
     (
         "ENABLE_IPV6 PROSODY_TRUSTED_PROXIES",
@@ -98,19 +100,19 @@ const REASONS: [(&str, &str); 20] = [
     ("GC_*", "this server has no garbage collector"),
     (
         "PROSODY_ENABLE_RECORDING_METADATA",
-        "this server adds nothing to the requests for recordings",
+        "this server does not modify recording requests",
     ),
     (
         "JICOFO_COMPONENT_SECRET JIBRI_SIP_BREWERY_MUC PUBLIC_URL",
-        "this server does not need it",
+        "not needed by this server",
     ),
     (
         "ENABLE_S2S PROSODY_S2S_* PROSODY_DISABLE_S2S_LIMIT XMPP_SERVER_S2S_PORT PROSODY_VISITOR* VISITORS_*",
-        "there are no visitors, and no connections to other servers",
+        "visitors and server-to-server connections are not supported",
     ),
     (
         "PROSODY_RESERVATION_* PROSODY_MUC_RESOURCE_VALIDATE_ANON_METHODS",
-        "its feature is off",
+        "the related feature is disabled",
     ),
-    ("PROSODY_*", "this release does not know it"),
+    ("PROSODY_*", "unknown to this release"),
 ];

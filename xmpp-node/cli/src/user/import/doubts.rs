@@ -27,24 +27,24 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         && HEADINGS[0].contains(&name)
         && HEADINGS[1].contains(&password.trim().to_lowercase().as_str())
     {
-        Some("it looks like a heading, and is now a user whose password everybody can guess")
+        Some("the line looks like a heading, but was imported as a user with a guessable password")
     } else if password.trim() != password {
-        Some("the password begins or ends with a blank, which is a part of it")
+        Some("the password includes a leading or trailing space")
     } else if quotes.into_iter().any(quoted) {
-        Some("the password is in quotation marks, which are a part of it")
+        Some("the password includes the surrounding quotation marks")
     } else if is_hash(password) {
         Some("the password looks like a hash; the user would have to type the hash itself")
     } else if matches!(password, "*" | "!" | "!!" | "!*" | "x") {
         Some(
-            "this marks a locked account in /etc/shadow, and is now a password that everybody can guess",
+            "this value marks a locked account in /etc/shadow, but was imported as a guessable password",
         )
     } else if password.starts_with("{PLAIN}") {
         Some("{PLAIN} is a part of the password")
     } else if password.contains(" #") || password.contains("\t#") {
-        Some("what looks like a comment is a part of the password")
+        Some("the password includes text that looks like a comment")
     } else if password.split(':').count() >= 6 {
         Some(
-            "it looks like a line of /etc/passwd or /etc/shadow; all that follows the first colon is the password",
+            "the line looks like an entry of /etc/passwd or /etc/shadow; everything after the first colon became the password",
         )
     } else if !name.is_ascii() && stringprep::nodeprep(name).is_ok_and(|old| old != name) {
         Some(
@@ -102,8 +102,8 @@ mod tests {
         let long = "x".repeat(30);
         for (name, password, word) in [
             ("jid", "Pass", "heading"),
-            ("romeo", " horse", "blank"),
-            ("romeo", "horse\u{a0}", "blank"),
+            ("romeo", " horse", "space"),
+            ("romeo", "horse\u{a0}", "space"),
             ("romeo", "\"horse\"", "quotation"),
             ("romeo", "\u{201c}horse\u{201d}", "quotation"),
             ("romeo", &format!("$2y$05${long}"), "hash"),
