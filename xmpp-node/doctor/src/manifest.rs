@@ -11,7 +11,10 @@ pub fn advice(fix: &str, name: &str) -> String {
     }
     let mut clauses: Vec<String> = Vec::new();
     for clause in fix.split("; ") {
-        let clause = translated(clause, name).unwrap_or_else(|| clause.to_owned());
+        let clause = translated(clause, name).map_or_else(
+            || clause.to_owned(),
+            |it| format!("{}{it}", condition(clause)),
+        );
         if !clauses.contains(&clause) {
             clauses.push(clause);
         }
@@ -19,15 +22,30 @@ pub fn advice(fix: &str, name: &str) -> String {
     clauses.join("; ")
 }
 
+/// The condition that a clause begins with, such as `to start over, `. Empty if there is none.
+fn condition(clause: &str) -> &str {
+    let end = [", ", ": "]
+        .into_iter()
+        .filter_map(|it| clause.find(it))
+        .min();
+    let end = end.filter(|_| clause.starts_with("to ") || clause.starts_with("if "));
+    end.and_then(|end| clause.get(..end + 2))
+        .unwrap_or_default()
+}
+
 fn translated(clause: &str, name: &str) -> Option<String> {
     let mentions = |texts: &[&str]| texts.iter().any(|it| clause.contains(it));
     if let Some((_, field)) = FIELDS.iter().find(|(texts, _)| mentions(texts)) {
         return Some(format!("edit {field} in XmppCluster {name}"));
     }
-    if mentions(FILE) {
+    if mentions(FILE) && !clause.contains("`peer.") {
         let fields = fields(clause);
+        let verb = ["remove ", "raise "]
+            .into_iter()
+            .find(|it| clause.contains(it))
+            .unwrap_or("set ");
         return Some(format!(
-            "set {fields} in XmppCluster {name} (the operator then restarts the pods)"
+            "{verb}{fields} in XmppCluster {name} (the operator then restarts the pods)"
         ));
     }
     let rescue = match mentions(&["xmpp rescue"]) {
@@ -112,7 +130,12 @@ const OWNED_KEYS: &[(&str, &str)] = &[
     ("component.client_ca", "spec.tls.bridgeCA"),
 ];
 
-const FILE: &[&str] = &["node.toml", "configuration file", "in the configuration"];
+const FILE: &[&str] = &[
+    "node.toml",
+    "configuration file",
+    "in the configuration",
+    "restart them",
+];
 
 const LIFECYCLE: &[&str] = &[
     "xmpp enable",
@@ -123,6 +146,7 @@ const LIFECYCLE: &[&str] = &[
     "xmpp cluster join",
     "xmpp cluster remove",
     "restart the node",
+    "`peer.",
 ];
 
 #[cfg(test)]
@@ -137,13 +161,18 @@ mod tests {
                 "set spec.config.clients.users to 500 in",
             ),
             (
-                "raise `clients.anonymous_users` in the configuration of all nodes",
-                "set spec.config.clients.anonymous_users in",
+                "raise `clients.anonymous_users` on all nodes, and restart them",
+                "raise spec.config.clients.anonymous_users in",
             ),
             (
                 "set clients.listen in node.toml",
                 "set spec.clients.enabled in",
             ),
+            (
+                "to keep it: remove clients.plain from node.toml",
+                "to keep it: remove spec.config.clients.plain",
+            ),
+            ("compare `peer.ca` in node.toml", "kubectl xmpp plan"),
             ("fix the configuration file", "under spec.config in"),
             (
                 "run `xmpp chat enable --upload-url URL`",
