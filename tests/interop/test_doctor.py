@@ -361,7 +361,7 @@ async def test_a_bridge_that_reads_and_answers_nothing_is_behind_and_then_unconf
         source.send(f"<message from='{sender.jid}' to='{bridge.jid}' id='{number}'><body>x</body></message>")
     report = await until(cluster, "queue_nearly_full")
     finding = report.one("queue_nearly_full", f"bridge {bridge.name}")
-    assert f"xmpp callbridge limit {bridge.name}" in finding["fix"] and "4 of 5 stanzas" in finding["evidence"][0]
+    assert f"xmpp callbridge set {bridge.name}" in finding["fix"] and "4 of 5 stanzas" in finding["evidence"][0]
     node.xmpp("callbridge", "limit", bridge.name, "--queue-stanzas", "100")
     await until(cluster, "queue_nearly_full", there=False)
     report = await until(cluster, "bridge_unconfirmed")

@@ -83,7 +83,7 @@ async def test_who_may_log_in(cluster):
         page = await at.to("/status")
         await expect(page.get_by_role("alert")).to_contain_text("Nobody can log in yet")
         command = await page.locator("pre").inner_text()
-        assert command == f"xmpp web passwd NAME --file {file}"
+        assert command == f"xmpp web add NAME --file {file}"
         await at.shot("login-nobody")
         of_node(cluster, node)
 

@@ -29,7 +29,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Told> {
             true,
             "Moving",
             format!(
-                "the store is moving from {} to {to}; `xmpp store status` shows the progress",
+                "the store is moving from {} to {to}; `xmpp store show` shows the progress",
                 store.backend
             ),
         ),

@@ -377,7 +377,7 @@ pub struct Web {
     /// PEM file with the certificate's private key. Default that of `[component]`. Read again when its content changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// File with the users who may log in, written by `xmpp web passwd`; it may be missing. Default `web-passwords` in
+    /// File with the users who may log in, written by `xmpp web add`; it may be missing. Default `web-passwords` in
     /// `node.dir`. Read again when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub passwords: Option<PathBuf>,

@@ -101,7 +101,7 @@ pub(crate) struct Arguments {
         requires = "web_certificate"
     )]
     web_key: Option<PathBuf>,
-    /// Password file of the web page, written by `xmpp web passwd` [default: web-passwords in --state-dir]
+    /// Password file of the web page, written by `xmpp web add` [default: web-passwords in --state-dir]
     #[arg(
         long,
         env = "CALLBRIDGE_WEB_PASSWORDS",

@@ -47,7 +47,7 @@ fn videobridges(status: &JitsiStatus) -> Markup {
                 span.sub { @for (name, value) in &bridge.stats { ", " (name) " " (chosen(value)) } }
             }
         }
-        (more(status.videobridges.len(), MOST_ROWS, "xmpp jitsi status"))
+        (more(status.videobridges.len(), MOST_ROWS, "xmpp jitsi show"))
     }
 }
 
@@ -68,13 +68,13 @@ fn conferences(all: &[Conference]) -> Markup {
                                     @if at > 0 { ", " }
                                     (participant(one))
                                 }
-                                (more(conference.participants.len(), MOST_NAMES, "xmpp jitsi conferences NAME"))
+                                (more(conference.participants.len(), MOST_NAMES, "xmpp jitsi list NAME"))
                             }
                         }
                     }
                 }
             }
-            (more(all.len(), MOST_ROWS, "xmpp jitsi conferences"))
+            (more(all.len(), MOST_ROWS, "xmpp jitsi list"))
         }
     }
 }

@@ -173,7 +173,7 @@ impl Progress {
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
                 "{}: this change would erase the persistent rooms {}: revert it, or first erase the rooms \
-                 with `xmpp room destroy`; until this is fixed, {thing} is not updated",
+                 with `xmpp room remove`; until this is fixed, {thing} is not updated",
                 thing.field(),
                 erasure::some_of(lost.iter().cloned(), lost.len())
             );

@@ -101,7 +101,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
         "kept_bytes" => (
             "bytes of the memory budget for rooms",
             "`xmpp abuse top` shows the heaviest users; raise the budget with xmpp cluster limits --budget \
-             muc=SIZE, or remove unused rooms with xmpp room destroy NAME",
+             muc=SIZE, or remove unused rooms with xmpp room remove NAME",
         ),
         other => (other, destroy),
     };

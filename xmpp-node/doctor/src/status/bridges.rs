@@ -168,7 +168,7 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                 queue.stanzas, room.stanzas, queue.bytes, room.bytes
             ))
             .mended_by(format!(
-                "check whether {name} is slow or disconnected; to enlarge its queue: xmpp callbridge limit \
+                "check whether {name} is slow or disconnected; to enlarge its queue: xmpp callbridge set \
                  {name}, up to the cluster's limits.session_queue_stanzas"
             )),
     )

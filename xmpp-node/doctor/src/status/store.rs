@@ -95,7 +95,7 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     };
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
-        "repair the stores (run `xmpp store status` on each member); to gain time, if the nodes have enough \
+        "repair the stores (run `xmpp store show` on each member); to gain time, if the nodes have enough \
          memory: xmpp cluster limits --budget store=SIZE; to deliver messages without archiving them: xmpp \
          chat enable --without archive",
     ))

@@ -72,7 +72,7 @@ impl Node {
             Ok(page) => Ok(page),
             Err(Failure::NotFound) => Ok(Page { is_complete: true, ..Page::default() }),
             Err(Failure::Unavailable) => Err(AdminError::new(ErrorCode::Unavailable, "no store has answered in time")
-                .with_fix("check `xmpp store status`, and try again; in a large archive, limit a search by its time")),
+                .with_fix("check `xmpp store show`, and try again; in a large archive, limit a search by its time")),
         }
     }
 }

@@ -231,5 +231,5 @@ impl Node {
 
 fn no_store() -> AdminError {
     AdminError::new(ErrorCode::Unavailable, "owner: no store answers")
-        .with_fix("look at `xmpp store status`, and ask again")
+        .with_fix("look at `xmpp store show`, and ask again")
 }

@@ -30,7 +30,7 @@ use crate::security::sealing::{self, SealingKey};
 const JOURNAL_PATIENCE: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
-const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room destroy`), and import again";
+const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room remove`), and import again";
 
 /// Derives and seals the credentials of imported users.
 struct Passwords {
@@ -336,5 +336,5 @@ const fn bounds(part: &Part) -> &'static str {
 
 fn again(why: &str) -> AdminError {
     AdminError::new(ErrorCode::Unavailable, format!("records: {why}"))
-        .with_fix("look at `xmpp store status`, and ask again: nothing is imported twice")
+        .with_fix("look at `xmpp store show`, and ask again: nothing is imported twice")
 }

@@ -49,7 +49,7 @@ impl Node {
         })?;
         stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("wait until these stores are filled; `xmpp store status` on each member shows how far it is")
+                .with_fix("wait until these stores are filled; `xmpp store show` on each member shows how far it is")
         })
     }
 

@@ -27,7 +27,7 @@ impl Node {
         let Some(status) = status.filter(|it| it.state == StoreState::Gap || is_left(it)) else {
             return Err(
                 AdminError::new(ErrorCode::Conflict, "the store of this node has no gap")
-                    .with_fix("`xmpp store status` shows its state"),
+                    .with_fix("`xmpp store show` shows its state"),
             );
         };
         if let Some(name) = store.member_with_server() {

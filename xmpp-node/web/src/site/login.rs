@@ -152,7 +152,7 @@ impl Site {
                     p.note role="alert" {
                         "Nobody can log in yet because no account exists. On Kubernetes, check spec.web and the WebReady condition. Otherwise, create an account with this command:"
                     }
-                    pre { code { "xmpp web passwd NAME --file " (file) } }
+                    pre { code { "xmpp web add NAME --file " (file) } }
                 }
                 @if let Some(fault) = fault {
                     p.fault id="fault" role="alert" { (fault) }

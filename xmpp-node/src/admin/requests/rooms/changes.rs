@@ -77,7 +77,7 @@ impl Node {
         if !settings.persistent && room.is_none_or(|room| room.occupants.is_empty()) {
             let text = "settings.persistent: nobody is in the room, so it would end at once";
             return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("leave it persistent; `xmpp room destroy` ends a room"));
+                .with_fix("leave it persistent; `xmpp room remove` ends a room"));
         }
         let mut changes: Vec<(String, Affiliation)> = Vec::new();
         for (typed, wanted) in affiliations {
