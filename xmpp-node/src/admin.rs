@@ -29,7 +29,7 @@ pub mod test_control;
 #[cfg(test)]
 mod tests;
 
-use std::io::{self, BufRead, Write};
+use std::io::BufRead;
 use std::sync::Arc;
 
 use axum::serve::Listener;
@@ -40,11 +40,9 @@ use xmpp_node_api::admin::{AdminError, Request, Response};
 
 pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;
+pub use crate::node::WriteBackup;
 use crate::runtime::workers::OnWorkers;
 use crate::security::tls::Tls;
-
-/// Writes a backup, and blocks on its output.
-pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// Fulfils requests.
 pub trait Control: Send + Sync + 'static {

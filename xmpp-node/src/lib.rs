@@ -11,12 +11,13 @@ pub mod ports;
 pub mod replication;
 pub mod runtime;
 pub mod security;
+mod server;
 #[cfg(test)]
 mod simulation;
 pub mod store;
 mod web;
 
-pub use node::run;
+pub use server::run;
 
 // The public paths of releases 0.1 to 0.3. Code in this crate uses the full paths.
 pub use auth::{domains, extdisco, jwt, passwords, throttle};

@@ -1,4 +1,4 @@
-//! A node as a whole: builds its parts, starts their tasks, and stops them.
+//! A node as a whole: its settings, parts, membership and status. [`run`] starts and stops it.
 //!
 //! - A node without a cluster waits until it is initialised, or asks its seeds to take it in.
 //! - A member takes part in votes once a quorum confirms its id.
@@ -7,32 +7,26 @@
 //! - A node whose cluster begins anew, from a backup or with this node alone, starts again in the same process.
 //! - On a planned stop, a node hands leadership over, closes its streams so that their peers connect to other nodes,
 //!   and closes its links in order, so that no other node takes it for dead.
-//!
-//! Length: the parts of a node, how they are built and how they start, side by side.
 
-mod halted;
-mod health;
-mod membership;
+pub(crate) mod membership;
 mod overridden;
-mod pages;
 pub(crate) mod parts;
 mod recovery;
 pub mod settings;
 mod shutdown;
 pub mod status;
 mod watching;
+pub(crate) mod web_accounts;
 
+use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
 use arc_swap::ArcSwapOption;
-use tokio::net::TcpListener;
+use bytes::Bytes;
 use tokio::sync::watch;
-use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 use xmpp_core::router::{Level, NodeRun};
 use xmpp_core::stream::{Anonymous, Server};
@@ -40,8 +34,6 @@ use xmpp_node_api::status::{DIFFERS, NodeId, OUTDATED};
 use xmpp_node_api::version::VERSION;
 use xmpp_web::Site;
 
-use crate::admin;
-use crate::admin::requests::forwarding::Answers;
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
 use crate::connection::{StreamContext, Welcome};
@@ -50,30 +42,30 @@ use crate::node::status::{Capacities, Since};
 use crate::observability::events::Event;
 use crate::observability::metrics::Metrics;
 use crate::observability::refusals::Refusals;
-use crate::ports::bosh::Bosh;
-use crate::ports::listener;
-use crate::ports::proxies::Proxies;
-use crate::ports::upload::Files;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::consensus::{Consensus, Lasting, Parts};
 use crate::replication::detach_times::DetachTimes;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::peer::{Hello, Peers};
-use crate::replication::poison::{Guard, supervision};
+use crate::replication::poison::Guard;
+use crate::replication::poison::exchange::Report;
 use crate::replication::proposals::Proposals;
 use crate::runtime::admission::Admission;
 use crate::security::identity::{self, HALTED, Identity};
-use crate::security::tls;
+pub use crate::server::run; // A released path.
 use crate::store::Store;
 use crate::store::embedded::Embedded;
 use membership::{Removed, adopt};
 use parts::{
-    PeerPort, admission_bounds, client_rates, local, peer_port, peer_settings, raise_file_limit,
-    resources, stream_limits, throttle_policy, timing,
+    PeerPort, admission_bounds, client_rates, local, peer_settings, resources, stream_limits,
+    throttle_policy, timing,
 };
 
 /// How often to look at quorum and readiness.
 const WELCOME_PERIOD: Duration = Duration::from_millis(50);
+
+/// Writes a backup, and blocks on its output.
+pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// A running node.
 pub struct Node {
@@ -81,7 +73,7 @@ pub struct Node {
     pub(crate) consensus: Arc<Consensus>,
     pub(crate) streams: Arc<StreamContext>,
     pub(crate) peers: Peers,
-    identity: Mutex<Option<Identity>>,
+    pub(crate) identity: Mutex<Option<Identity>>,
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
     pub(crate) since: Since,
@@ -95,87 +87,15 @@ pub struct Node {
     backups: Arc<tokio::sync::Mutex<()>>,
     /// Whether it asks its seeds to take it in if it belongs to no cluster.
     seeded: bool,
-    stop: CancellationToken,
-    removed: watch::Sender<Option<Removed>>,
+    pub(crate) stop: CancellationToken,
+    pub(crate) removed: watch::Sender<Option<Removed>>,
     /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
     outdated: AtomicBool,
-    site: OnceLock<Site>,
-}
-
-/// Runs a node until `shutdown`.
-///
-/// If its id was removed from the cluster, or its memory is outdated, it leaves a tombstone, deletes its log, and goes on
-/// as a new, empty node. After a removal it asks its seeds to take it in only if it was removed while it was away.
-/// Otherwise it waits for a request to join, or for the next start of the process.
-///
-/// # Errors
-/// A port, file or certificate cannot be used at the start, or storage or consensus failed later.
-pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
-    raise_file_limit(settings.limits.connections);
-    let settings = Arc::new(settings);
-    if let Some(fault) = supervision::inherited() {
-        halted::run(&settings, fault, &shutdown).await?;
-        if shutdown.is_cancelled() {
-            return Ok(());
-        }
-    }
-    let mut seeded = true;
-    while let Some(removed) = live(Arc::clone(&settings), seeded, &shutdown).await? {
-        seeded = removed != Removed::Running;
-        removed.conclude(seeded, &settings).await?;
-    }
-    Ok(())
-}
-
-/// Runs a node until `shutdown`, or until it is no longer a member.
-async fn live(
-    settings: Arc<Settings>,
-    seeded: bool,
-    shutdown: &CancellationToken,
-) -> anyhow::Result<Option<Removed>> {
-    let node = Node::open(settings, seeded).await?;
-    #[cfg(test)]
-    crate::simulation::opened(&node);
-    let tasks = TaskTracker::new();
-    node.start(&tasks).await?;
-    let mut removed = node.removed.subscribe();
-    let ended = tokio::select! {
-        () = shutdown.cancelled() => Ok(None),
-        // The sender lives as long as the node.
-        Ok(how) = removed.wait_for(Option::is_some) => Ok(how.clone()),
-        fatal = node.consensus.failed() => Err(anyhow::anyhow!("fatal: {fatal}")),
-    };
-    match ended {
-        Ok(None) => node.shut_down().await,
-        // Commands that are still under way will not be decided here, so there is nothing to wait for.
-        Ok(Some(_)) => node.send_elsewhere(),
-        Err(_) => {}
-    }
-    node.stop.cancel();
-    node.peers.shutdown().await;
-    node.consensus.shutdown().await;
-    tasks.close();
-    let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
-    node.streams.store.close().await;
-    if let Ok(Some(how)) = &ended {
-        node.rescue(how)?;
-        let identity = node
-            .identity
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        match (how, identity) {
-            // The directory belongs to whoever changes it next.
-            (Removed::Recovery(_), identity) => drop(identity),
-            (_, Some(identity)) => identity.bury()?,
-            (_, None) => {}
-        }
-    }
-    ended
+    pub(crate) site: OnceLock<Site>,
 }
 
 impl Node {
-    async fn open(settings: Arc<Settings>, seeded: bool) -> anyhow::Result<Arc<Self>> {
+    pub(crate) async fn open(settings: Arc<Settings>, seeded: bool) -> anyhow::Result<Arc<Self>> {
         let mut identity = Identity::open(&settings.dir)?;
         adopt(&settings, &mut identity)?;
         identity::remove(&settings.dir.join(HALTED))?;
@@ -223,7 +143,7 @@ impl Node {
         .await?;
         let limits = stream_limits(&settings);
         let store = Store::new(
-            Embedded::new(&settings, at.node),
+            Embedded::new(&settings.dir, &settings.store, at.node),
             Arc::clone(&applied),
             Arc::clone(&proposals),
             Arc::clone(&consensus),
@@ -233,7 +153,12 @@ impl Node {
         );
         let streams = Arc::new(StreamContext {
             store,
-            domains: Domains::new(&settings, Arc::clone(&sealing)),
+            domains: Domains::new(
+                &settings.domain,
+                &settings.clients,
+                settings.tokens.clone(),
+                Arc::clone(&sealing),
+            ),
             applied,
             proposals,
             contact,
@@ -295,124 +220,8 @@ impl Node {
         }))
     }
 
-    async fn start(self: &Arc<Self>, tasks: &TaskTracker) -> anyhow::Result<()> {
-        // A simulated node has no port but the one for other nodes.
-        let ports = match cfg!(test) {
-            true => None,
-            false => Some(self.ports()?),
-        };
-        let peer = peer_port(self.settings.listen.peer)?;
-        let limits = &self.settings.limits;
-        let bosh = Bosh::new(
-            Arc::clone(&self.streams),
-            self.peers.clone(),
-            admission_bounds(limits),
-            limits.handshake_timeout,
-            tasks.clone(),
-        );
-        let (peers, service) = (
-            self.peers.clone(),
-            Arc::new(Answers {
-                node: Arc::clone(self),
-                bosh: Arc::clone(&bosh),
-                consensus: self.consensus.service(),
-            }),
-        );
-        tasks.spawn(async move { peers.serve(peer, service).await });
-        self.consensus.run(tasks, &self.stop);
-        if let Some(ports) = ports {
-            self.serve(ports, bosh, tasks).await?;
-        }
-        self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
-        self.spawn(tasks, Self::belong);
-        self.spawn(tasks, Self::look_for_members);
-        self.spawn(tasks, Self::welcome);
-        self.spawn(tasks, Self::compare);
-        self.spawn(tasks, Self::log_overridden_keys);
-        self.spawn(tasks, Self::tell_changes);
-        Ok(())
-    }
-
-    /// Serves everybody but other nodes.
-    async fn serve(
-        self: &Arc<Self>,
-        ports: Vec<(TcpListener, listener::Port, Proxies)>,
-        bosh: Arc<Bosh>,
-        tasks: &TaskTracker,
-    ) -> anyhow::Result<()> {
-        let listen = &self.settings.listen;
-        let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
-        let shared = listener::Shared {
-            files: Arc::clone(&files),
-            context: Arc::clone(&self.streams),
-            admission: Arc::clone(&self.admission),
-            shown: self.settings.tls.shown(),
-            handshake: self.settings.limits.handshake_timeout,
-            tasks: tasks.clone(),
-            bosh: Arc::clone(&bosh),
-        };
-        for (listener, port, proxies) in ports {
-            tasks.spawn(listener::accept(
-                listener,
-                port,
-                proxies,
-                shared.clone(),
-                self.stop.clone(),
-            ));
-        }
-        self.spawn(tasks, async |node| node.admission.displace_slow().await);
-        self.spawn(tasks, async move |_| bosh.displace_slow().await);
-        self.spawn(tasks, |_| files.run());
-        self.spawn(tasks, Self::watch_capacities);
-        self.spawn(tasks, |node| {
-            crate::auth::directory::run(Arc::clone(&node.streams), Arc::clone(&node.consensus))
-        });
-        let socket = admin::listen::socket(&listen.socket)
-            .await
-            .with_context(|| {
-                format!("admin.socket: cannot listen on {}", listen.socket.display())
-            })?;
-        tasks.spawn(admin::serve_socket(socket, self.clone(), self.stop.clone()));
-        if let Some(address) = listen.admin {
-            let listener = admin::listen::tcp(address)
-                .await
-                .with_context(|| format!("admin.listen: cannot listen on {address}"))?;
-            let (tls, control) = (Arc::clone(&self.settings.tls), self.clone());
-            tasks.spawn(admin::serve_tls(listener, tls, control, self.stop.clone()));
-        }
-        if let Some(address) = listen.metrics {
-            let listener = admin::listen::tcp(address)
-                .await
-                .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
-            tasks.spawn(admin::health::serve(
-                listener,
-                self.health(),
-                self.stop.clone(),
-            ));
-        }
-        self.serve_pages(tasks).await;
-        // Every 10 s, on SIGHUP, and on request (`reload`).
-        tasks.spawn(tls::watch(
-            Arc::clone(&self.settings.tls),
-            |_| {},
-            self.stop.clone(),
-        ));
-        Ok(())
-    }
-
-    fn spawn<F: Future<Output = ()> + Send + 'static>(
-        self: &Arc<Self>,
-        tasks: &TaskTracker,
-        task: impl FnOnce(Arc<Self>) -> F,
-    ) {
-        let (stop, task) = (self.stop.clone(), task(Arc::clone(self)));
-        tasks.spawn(async move {
-            stop.run_until_cancelled(task).await;
-        });
-    }
-
     /// Closes streams while the node drains, and when it could get nothing accepted for `timing.quorum_grace`.
-    async fn welcome(self: Arc<Self>) {
+    pub(crate) async fn welcome(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
         let mut unserved = Lasting::default();
         loop {
@@ -451,6 +260,17 @@ impl Node {
                 reason: self.readiness().err().unwrap_or("no contact"),
             },
         }
+    }
+
+    /// Answers a halted member.
+    pub(crate) fn exchange_skips(&self, body: &[u8]) -> io::Result<Bytes> {
+        let (dir, applied) = (&self.settings.dir, &self.streams.applied);
+        let index = *applied.index().borrow();
+        let own = Report::read(dir, applied.run().node, &self.settings.name, index)?;
+        for fault in own.adopt(dir, &serde_json::from_slice(body)?)? {
+            applied.guard().skip(fault);
+        }
+        Ok(own.encode())
     }
 
     /// Reloads certificates that have changed. If one is bad, the old ones stay in force, and the faults are returned.

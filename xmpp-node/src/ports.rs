@@ -1,7 +1,34 @@
 //! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH and file uploads.
 
 pub(crate) mod bosh;
+mod http;
 pub mod listener;
 pub mod proxies;
 pub(crate) mod upload;
-pub(crate) mod websocket;
+mod websocket;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::connection::StreamContext;
+use crate::runtime::admission::Admission;
+use crate::security::tls::Swapped;
+
+/// The parts of the node that all ports share.
+#[derive(Debug, Clone)]
+pub struct Shared {
+    /// The parts of the node that all streams share.
+    pub context: Arc<StreamContext>,
+    /// Bounds on connections.
+    pub admission: Arc<Admission>,
+    /// The certificate that peers are shown.
+    pub shown: Arc<Swapped>,
+    /// Time from the accept until a peer must have authenticated.
+    pub handshake: Duration,
+    /// The tasks of all connections.
+    pub tasks: tokio_util::task::TaskTracker,
+    /// The sessions of clients that poll by HTTP.
+    pub(crate) bosh: Arc<bosh::Bosh>,
+    /// Uploaded files.
+    pub(crate) files: Arc<upload::Files>,
+}

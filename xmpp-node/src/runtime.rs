@@ -1,6 +1,11 @@
-//! Threads, periodic work and admission control, which all other layers share.
+//! Shared by all other layers: threads, periodic work, admission control, and the parser of the configuration file.
 
 pub mod admission;
+pub(crate) mod config_file;
+mod source;
 pub mod stream_threads;
 pub(crate) mod ticks;
 pub(crate) mod workers;
+
+/// The fan-out in rooms that one node may have under way. A command with a greater one is under way alone.
+pub const FAN_OUT: usize = 4096;

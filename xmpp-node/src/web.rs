@@ -6,7 +6,6 @@
 //!
 //! Bounds are those of [`xmpp_web`]; `traffic` keeps five minutes.
 
-pub(crate) mod accounts;
 mod admin;
 mod jitsi;
 mod overview;

@@ -282,7 +282,7 @@ async fn the_socket_is_for_its_owner_and_replaces_a_dead_one_only() {
         .mode();
     assert_eq!(mode & 0o777, 0o600);
     let error = listen::socket(&path).await.expect_err("someone listens");
-    assert_eq!(error.kind(), io::ErrorKind::AddrInUse);
+    assert_eq!(error.kind(), std::io::ErrorKind::AddrInUse);
     server.stop.cancel();
     server.task.await.expect("it ends by itself");
     assert!(

@@ -24,9 +24,8 @@ use xmpp_core::stream::{self, Login};
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
 use xmpp_node_api::config::Fault;
 
-pub(crate) use self::sync::run;
-use self::users::{Refusal, Users};
-use crate::connection::StreamContext;
+use self::users::Refusal;
+pub(crate) use self::users::Users;
 use crate::runtime::workers::Requester;
 
 const CALLS: usize = 32;
@@ -34,7 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The directory of one domain.
 pub(crate) struct Directory {
-    domain: String,
+    pub(crate) domain: String,
     kind: Kind,
     calls: Semaphore,
     /// Why the last log-in or trial has failed.
@@ -116,7 +115,7 @@ impl Directory {
     /// Asks the directory, and adds or enables the user that it accepts. `local` is empty if a token is to name the user.
     pub(crate) async fn log_in(
         &self,
-        context: &StreamContext,
+        users: Users<'_>,
         requester: &Requester,
         local: &str,
         secret: Password,
@@ -139,10 +138,6 @@ impl Directory {
             }
         };
         self.note(answer.as_ref().err());
-        let users = Users {
-            context,
-            domain: &self.domain,
-        };
         match answer {
             Ok(Answer::Yes(person)) => Self::admit(&users, person).await,
             Ok(Answer::No(reason)) => Login::Refused(reason),

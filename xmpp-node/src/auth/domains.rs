@@ -16,14 +16,14 @@ use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_core::stream::{self, Anonymous};
 use xmpp_node_api::admin::{Domain, DomainStatus};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
 
 use crate::auth::directory::Directory;
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
-use crate::node::settings::Settings;
+pub(crate) use crate::replication::applied_state::address;
 use crate::security::sealing::{SealingError, SealingKey};
 use crate::security::tls::Shown;
 
@@ -57,16 +57,18 @@ pub(crate) struct Served {
 }
 
 impl Domains {
-    pub(crate) fn new(settings: &Settings, sealing: Arc<ArcSwapOption<SealingKey>>) -> Self {
-        let tokens = settings
-            .tokens
-            .clone()
-            .filter(|_| settings.clients.anonymous);
+    pub(crate) fn new(
+        domain: &str,
+        clients: &Clients,
+        tokens: Option<Arc<Tokens>>,
+        sealing: Arc<ArcSwapOption<SealingKey>>,
+    ) -> Self {
+        let tokens = tokens.filter(|_| clients.anonymous);
         let first = Served {
             settings: Domain {
-                name: settings.domain.clone(),
+                name: domain.to_owned(),
                 passwords: true,
-                anonymous: settings.clients.anonymous && tokens.is_none(),
+                anonymous: clients.anonymous && tokens.is_none(),
                 ..Domain::default()
             },
             tokens,
@@ -75,7 +77,7 @@ impl Domains {
         };
         Self {
             first: Arc::new(first),
-            most_users: settings.clients.users,
+            most_users: clients.users,
             sealing,
             opened: Mutex::default(),
         }
@@ -269,13 +271,4 @@ impl Served {
 /// What is authenticated with the sealed settings. No bridge and no user has such a name.
 fn label(domain: &str) -> String {
     format!("settings of {domain}")
-}
-
-/// The bare JID of a user, given its name and the first domain.
-pub(crate) fn address(name: &str, first: &str) -> String {
-    if name.contains('@') {
-        name.to_owned()
-    } else {
-        format!("{name}@{first}")
-    }
 }

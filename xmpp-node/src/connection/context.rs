@@ -13,6 +13,7 @@ use xmpp_node_api::config::ClientTiming;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::rate_limit::Rates;
+use crate::auth::directory::{Directory, Users};
 use crate::auth::domains::Domains;
 use crate::auth::extdisco::Relays;
 use crate::auth::throttle::Throttle;
@@ -145,6 +146,17 @@ pub struct StreamContext {
 }
 
 impl StreamContext {
+    /// The users that `directory` manages.
+    pub(crate) fn users<'a>(&'a self, directory: &'a Directory) -> Users<'a> {
+        Users {
+            applied: &self.applied,
+            proposals: &self.proposals,
+            contact: &self.contact,
+            max_users: self.domains.most_users,
+            domain: &directory.domain,
+        }
+    }
+
     /// Counts and logs that a connection is refused. `detail` says why, and has neither a secret nor a control character.
     pub(crate) fn refuse(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
         self.metrics.client_refused(cause);

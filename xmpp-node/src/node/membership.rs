@@ -40,7 +40,7 @@ const LOOKING_PERIOD: Duration = Duration::from_secs(2);
 
 /// Why a node starts again within its process. Most often its id is no member of the cluster any more.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Removed {
+pub(crate) enum Removed {
     /// While it was away, for example because another node replaced it.
     Away,
     /// While it ran, so an administrator has removed it on purpose.
@@ -56,7 +56,7 @@ pub(super) enum Removed {
 
 impl Removed {
     /// Prepares the next start of the node. `seeded` says whether it asks its seeds to take it in.
-    pub(super) async fn conclude(self, seeded: bool, settings: &Settings) -> anyhow::Result<()> {
+    pub(crate) async fn conclude(self, seeded: bool, settings: &Settings) -> anyhow::Result<()> {
         match self {
             Self::Away | Self::Running => warn!(
                 seeded,
@@ -80,7 +80,7 @@ impl Removed {
 
 impl Node {
     /// Becomes a member, or finds out whether it still is one, and stays one until it is removed.
-    pub(super) async fn belong(self: Arc<Self>) {
+    pub(crate) async fn belong(self: Arc<Self>) {
         if self.consensus.members().is_empty() {
             self.consensus.follow_anyone();
             // It may have been admitted, and restarted before it knew the other members.
@@ -176,7 +176,7 @@ impl Node {
 
     /// Saves the stanzas that wait at this node, which has stopped and is about to delete its data. A node that was removed
     /// while it ran had the same ones as the others, unless its state differed.
-    pub(super) fn rescue(&self, how: &Removed) -> anyhow::Result<()> {
+    pub(crate) fn rescue(&self, how: &Removed) -> anyhow::Result<()> {
         let differs = self.consensus.divergence().is_some();
         if matches!(how, Removed::Recovery(_)) || (*how == Removed::Running && !differs) {
             return Ok(());
@@ -193,7 +193,7 @@ impl Node {
     }
 
     /// Looks for members elsewhere as long as this node has no leader: all of them may have moved.
-    pub(super) async fn look_for_members(self: Arc<Self>) {
+    pub(crate) async fn look_for_members(self: Arc<Self>) {
         loop {
             sleep(LOOKING_PERIOD).await;
             if self.consensus.members().is_empty() || self.streams.contact.is_open() {
@@ -325,7 +325,7 @@ impl Node {
 
     /// Warns, once the replicated state is there, of limits in the configuration file that differ from the cluster's,
     /// which apply.
-    pub(super) async fn compare(self: Arc<Self>) {
+    pub(crate) async fn compare(self: Arc<Self>) {
         let applied = &self.streams.applied;
         let mut index = applied.index();
         // The sender lives as long as this does.
@@ -375,7 +375,7 @@ impl Node {
 
 /// Compares the volume with the settings: the cluster's id and the node's name must be those of earlier starts. Keeps
 /// the name, and the sealing key if there is one.
-pub(super) fn adopt(settings: &Settings, identity: &mut Identity) -> anyhow::Result<()> {
+pub(crate) fn adopt(settings: &Settings, identity: &mut Identity) -> anyhow::Result<()> {
     if let (Some(expected), Some(found)) = (settings.cluster_id.as_deref(), identity.cluster_id()) {
         anyhow::ensure!(
             expected == found,

@@ -48,7 +48,7 @@ impl Node {
     }
 
     /// Logs each key when it is found to be overridden.
-    pub(super) async fn log_overridden_keys(self: Arc<Self>) {
+    pub(crate) async fn log_overridden_keys(self: Arc<Self>) {
         let applied = &self.streams.applied;
         let mut index = applied.index();
         // The sender lives as long as this does.

@@ -56,19 +56,19 @@ fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
 
 /// The port for other nodes.
 #[cfg(not(test))]
-pub(super) fn peer_port(address: SocketAddr) -> anyhow::Result<TcpListener> {
+pub(crate) fn peer_port(address: SocketAddr) -> anyhow::Result<TcpListener> {
     bind(address, "peer.listen")
 }
 
 /// The port for other nodes, in a simulated network.
 #[cfg(test)]
-pub(super) fn peer_port(address: SocketAddr) -> anyhow::Result<peer::TcpListener> {
+pub(crate) fn peer_port(address: SocketAddr) -> anyhow::Result<peer::TcpListener> {
     Ok(peer::TcpListener::bind(address))
 }
 
 impl Node {
     /// The ports of components and clients, at all addresses.
-    pub(super) fn ports(&self) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
+    pub(crate) fn ports(&self) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
         let for_browsers = browsers::server(&self.settings.tls, &self.streams);
         open_ports(&self.settings, for_browsers)
     }
@@ -132,7 +132,7 @@ fn open_ports(
 
 /// Raises the limit of open files as far as the system allows. It is often 1024, and a node whose connections use them
 /// up could not write its log. Warns if the limit is too low for `connections`.
-pub(super) fn raise_file_limit(connections: usize) {
+pub(crate) fn raise_file_limit(connections: usize) {
     let granted = getrlimit(Resource::Nofile);
     let all = Rlimit {
         current: granted.maximum,
@@ -152,7 +152,7 @@ pub(super) fn raise_file_limit(connections: usize) {
 }
 
 /// Times of the transport between nodes. A member counts as silent after three missing pings.
-pub(super) fn peer_settings(settings: &Settings) -> peer::Settings {
+pub(crate) fn peer_settings(settings: &Settings) -> peer::Settings {
     let usual = peer::Settings::default();
     // The first connection to a member must succeed before anything is known of the way there.
     let longest = timing(settings).longest_round_trip();
@@ -226,7 +226,7 @@ pub(super) fn differing_limits(
 }
 
 /// Bounds on connections. Everybody can open connections that wait, so they must not use up the open files.
-pub(super) fn admission_bounds(limits: &Limits) -> Bounds {
+pub(crate) fn admission_bounds(limits: &Limits) -> Bounds {
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     let files = usize::try_from(files - OTHER_FILES.min(files / 2)).unwrap_or(usize::MAX);
     Bounds {
@@ -292,7 +292,7 @@ pub(super) fn resources(settings: &Settings) -> Resources {
 }
 
 /// The certificates for the peer port.
-pub(super) struct PeerPort(pub(super) Arc<Tls>);
+pub(crate) struct PeerPort(pub(crate) Arc<Tls>);
 
 impl peer::PeerTls for PeerPort {
     fn server(&self) -> Arc<ServerConfig> {

@@ -23,9 +23,8 @@ use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
-use super::Node;
 use super::membership::Removed;
-use crate::admin::WriteBackup;
+use super::{Node, WriteBackup};
 use crate::node::settings::Settings;
 use crate::replication::consensus::recovery;
 use crate::security::identity::Identity;
@@ -33,13 +32,14 @@ use crate::security::sealing::{self, SealingKey};
 use crate::security::tls::authorities;
 use crate::store::backup;
 use crate::store::embedded::Embedded;
+use crate::store::gap::Gap;
 
 /// How long a node waits for a leader before a backup.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The source from which the cluster of this node is recovered.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum Recovery {
+pub(crate) enum Recovery {
     /// The content of a backup, as a new cluster.
     Restored {
         contents: Box<Contents>,
@@ -67,19 +67,21 @@ impl std::fmt::Debug for Recovery {
 
 impl Recovery {
     /// Changes the directory of the node, which does not run.
-    pub(super) async fn write(self, settings: &Settings) -> anyhow::Result<()> {
+    pub(crate) async fn write(self, settings: &Settings) -> anyhow::Result<()> {
         let dir = &settings.dir;
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
             Self::Recovered { led, witnesses } => {
-                let embedded = recovery::recover(dir, &local, led, witnesses)
+                let epoch = u64::from_le_bytes(sealing::random()?);
+                let prepare = |router: &mut Router| Gap::after_recovery(router, epoch);
+                let embedded = recovery::recover(dir, &local, led, witnesses, prepare)
                     .await
                     .context("the cluster cannot go on with what this node has")?;
                 // A store that cannot be opened stops no bridge. The node reports it when it runs.
                 if let Some((cluster, trimmed)) = embedded
                     && let Err(error) =
-                        Embedded::new(settings, local.id).accept_gap(&cluster, trimmed)
+                        Embedded::new(dir, &settings.store, local.id).accept_gap(&cluster, trimmed)
                 {
                     tracing::warn!(%error, "the store is not recovered");
                 }
@@ -94,7 +96,7 @@ impl Recovery {
                 identity.set_sealing_key(&sealing_key(&contents)?)?;
                 identity.set_cluster_id(&cluster)?;
                 if contents.store.is_some() {
-                    Embedded::new(settings, local.id).adopt_restored()?;
+                    Embedded::new(dir, &settings.store, local.id).adopt_restored()?;
                 }
                 if let Some(ca) = &contents.domain_ca {
                     restore_ca(settings, ca);
@@ -201,7 +203,8 @@ impl Node {
             None => hex(&sealing::random::<8>()
                 .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?),
         };
-        let embedded = Embedded::new(&self.settings, self.consensus.local.id);
+        let settings = &self.settings;
+        let embedded = Embedded::new(&settings.dir, &settings.store, self.consensus.local.id);
         let how = reading(move || {
             let router = read_rest(&mut input, &mut contents, &embedded, &cluster);
             // The first error is the one to tell.

@@ -3,8 +3,6 @@
 //! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
 //! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
 
-mod file;
-
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -18,6 +16,7 @@ use zeroize::Zeroizing;
 
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
+use crate::runtime::config_file;
 use crate::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 /// The settings of a node. All paths are absolute, or relative to the working directory.
@@ -106,12 +105,12 @@ impl Settings {
             file: path.to_owned(),
             faults,
         };
-        let text = file::read_text(path).map_err(|fault| failed(vec![fault]))?;
-        let config = file::parse(&text).map_err(|fault| failed(vec![fault]))?;
+        let text = config_file::read_text(path).map_err(|fault| failed(vec![fault]))?;
+        let config = config_file::parse(&text).map_err(|fault| failed(vec![fault]))?;
         let base = path.parent().unwrap_or_else(|| Path::new(""));
         let mut settings = Self::check(config, base).map_err(failed)?;
         // A time that the file sets also holds after a node has failed, even if it equals the default.
-        if file::sets(&text, "timing", "detach_timeout") {
+        if config_file::sets(&text, "timing", "detach_timeout") {
             let time = settings.timing.detach_timeout;
             settings.clients.detach_timeout.get_or_insert(time);
         }
@@ -125,9 +124,9 @@ impl Settings {
     /// The file cannot be read any more, or has a value with which the node would not start.
     pub fn changed_keys(&self) -> Result<xmpp_node_api::admin::Reloaded, SettingsError> {
         let (path, old) = &self.file;
-        let changed = file::read_text(path)
+        let changed = config_file::read_text(path)
             .map_err(|fault| vec![fault])
-            .and_then(|new| file::changed_keys(old, &new));
+            .and_then(|new| config_file::changed_keys(old, &new));
         changed.map_err(|faults| SettingsError {
             file: path.clone(),
             faults,
@@ -258,8 +257,8 @@ impl Settings {
 /// # Errors
 /// [`SettingsError`] with the first fault.
 pub fn read(path: &Path) -> Result<Config, SettingsError> {
-    file::read_text(path)
-        .and_then(|text| file::parse(&text))
+    config_file::read_text(path)
+        .and_then(|text| config_file::parse(&text))
         .map_err(|fault| SettingsError {
             file: path.to_owned(),
             faults: vec![fault],

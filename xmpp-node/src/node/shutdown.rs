@@ -12,14 +12,14 @@ use crate::replication::consensus::ConsensusError;
 
 impl Node {
     /// Closes all streams, and opens no more.
-    pub(super) fn send_elsewhere(&self) {
+    pub(crate) fn send_elsewhere(&self) {
         self.draining.send_replace(true);
         self.streams.welcome.send_replace(Welcome::Shut);
         self.streams.applied.wake_all();
     }
 
     /// Hands leadership over, closes all streams, and waits until the commands that were under way are applied.
-    pub(super) async fn shut_down(&self) {
+    pub(crate) async fn shut_down(&self) {
         let patience = self.settings.timing.stop_timeout;
         self.draining.send_replace(true);
         match self.consensus.transfer_leader(None).await {

@@ -4,6 +4,7 @@
 mod capacity;
 mod health;
 mod last_backup;
+pub(crate) mod services;
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};

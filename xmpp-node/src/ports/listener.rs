@@ -22,17 +22,13 @@ use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
 
-use crate::connection::StreamContext;
-use crate::ports::bosh::Bosh;
+pub use crate::ports::Shared;
 use crate::ports::proxies::{self, Proxies};
-use crate::ports::upload::Files;
-use crate::runtime::admission::{Admission, ConnectionPermit, Refused, Source};
-use crate::security::tls::Swapped;
+use crate::runtime::admission::{ConnectionPermit, Refused, Source};
 use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
@@ -41,25 +37,6 @@ const KEEPALIVE: Duration = Duration::from_secs(15);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Connections that a port accepts before all other tasks that are ready run.
 const ACCEPTS: u64 = 32;
-
-/// The parts of the node that all ports share.
-#[derive(Debug, Clone)]
-pub struct Shared {
-    /// The parts of the node that all streams share.
-    pub context: Arc<StreamContext>,
-    /// Bounds on connections.
-    pub admission: Arc<Admission>,
-    /// The certificate that peers are shown.
-    pub shown: Arc<Swapped>,
-    /// Time from the accept until a peer must have authenticated.
-    pub handshake: Duration,
-    /// The tasks of all connections.
-    pub tasks: TaskTracker,
-    /// The sessions of clients that poll by HTTP.
-    pub(crate) bosh: Arc<Bosh>,
-    /// Uploaded files.
-    pub(crate) files: Arc<Files>,
-}
 
 /// The kind of stream at a port.
 #[derive(Clone)]

@@ -1,17 +1,7 @@
-//! The port of browsers: XMPP in WebSocket messages (RFC 7395), and how browsers find it (XEP-0156).
+//! XMPP over WebSocket (RFC 7395).
 //!
 //! After the upgrade from HTTP, one task translates between messages and the bytes of an ordinary stream
 //! ([`xmpp_core::stream::websocket`]). That stream is served like the stream of any other client.
-//!
-//! | Path | Answer |
-//! |---|---|
-//! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query, or a bearer token, is kept for the log-in |
-//! | `/http-bind` | BOSH under the same rules, see [`crate::ports::bosh`] |
-//! | both, for a plain `GET` | 200 |
-//! | `/upload/...` | files, see [`crate::ports::upload`] |
-//! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
-//! | `/health` | 200, or 503 while the node serves no streams |
-//! | `/` | 200 |
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -21,12 +11,8 @@
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
-mod conversation;
-mod discovery;
 mod gauge;
-mod http;
 
-use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -35,7 +21,7 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex, split};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::WebSocketStream;
@@ -48,51 +34,19 @@ use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::connection::{self, Identification, StreamContext};
-use crate::ports::listener::Shared;
-use crate::ports::proxies::Proxies;
 use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
-use crate::runtime::stream_threads;
 use gauge::{Gauge, Most, TooLong};
 
-/// The path of the stream; also that of ejabberd and Prosody.
-const PATH: &str = "/xmpp-websocket";
-/// The path of BOSH; also that of Prosody.
-const BOSH_PATH: &str = "/http-bind";
 /// How much larger than the largest stanza a message may be.
 const SLACK: usize = 4096;
 /// Bytes that may be on their way between the stream and the translation, in each direction.
 const ROOM: usize = 16 * 1024;
 /// How long a browser may take to close its side after we closed ours.
-const CLOSING: Duration = Duration::from_secs(3);
+pub(super) const CLOSING: Duration = Duration::from_secs(3);
 /// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for much longer.
 const KEEPALIVE: Duration = Duration::from_secs(25);
 
-/// A connection to a port for browsers.
-pub(crate) struct Browser {
-    /// Where it comes from, which may be a proxy.
-    pub(crate) address: IpAddr,
-    /// Whether it has TLS, or comes from a trusted proxy.
-    pub(crate) is_protected: bool,
-    pub(crate) proxies: Arc<Proxies>,
-    pub(crate) admitted: (ConnectionPermit, Unauthenticated),
-}
-
-/// Serves a connection of a browser until it is over.
-pub(crate) async fn serve<S>(socket: S, browser: Browser, shared: Shared)
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    // In a box, since the stream does not need that memory.
-    let upgraded = Box::pin(conversation::converse(socket, browser, &shared)).await;
-    if let Some((upgraded, token, admitted)) = upgraded {
-        stream_threads::spawn(
-            &shared.tasks,
-            serve_stream(upgraded, token, admitted, shared.context, shared.handshake),
-        );
-    }
-}
-
-async fn serve_stream(
+pub(super) async fn serve_stream(
     upgraded: Upgraded,
     token: Option<String>,
     (_place, unauthenticated): (ConnectionPermit, Unauthenticated),

@@ -364,6 +364,15 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The bare JID of a user, given its name and the first domain.
+pub(crate) fn address(name: &str, first: &str) -> String {
+    if name.contains('@') {
+        name.to_owned()
+    } else {
+        format!("{name}@{first}")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use xmpp_core::router::{BatchBuilder, ChunkHeader, Command, Refusal};

@@ -66,8 +66,8 @@ use link::LinkCore;
 use registry::Registry;
 use server::{Refusals, Server};
 
+pub use crate::security::tls::ENROLMENT;
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
-pub use enrolment::ENROLMENT;
 pub use event::{Direction, DownReason, LinkEvent, LinkState, PeerStatus};
 pub use frame::{FrameError, MAX_BODY_BYTES, MAX_FRAME_BYTES, MAX_HELLO_BYTES, count_frames};
 pub use handshake::DialError;

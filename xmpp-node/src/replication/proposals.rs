@@ -29,6 +29,7 @@ use tokio::sync::Notify;
 use xmpp_core::router::{ChunkHeader, Command, NodeRun};
 
 use crate::observability::trace::{self, Step};
+pub use crate::runtime::FAN_OUT;
 
 /// Bytes of a chunk, at most; a single command may be larger.
 pub const CHUNK_BYTES: usize = 64 * 1024;
@@ -38,8 +39,6 @@ pub const CHUNKS_IN_FLIGHT: usize = 8;
 pub const CHUNKS_AT_ONCE: usize = 6;
 /// Bytes that must wait for a further chunk.
 pub const WORTH_BYTES: usize = 16 * 1024;
-/// The fan-out in rooms that one node may have under way. A command with a greater one is under way alone.
-pub const FAN_OUT: usize = 4096;
 
 /// The queue of this node's commands. See the module documentation.
 #[derive(Debug)]

@@ -28,7 +28,7 @@ use tokio::sync::{Notify, oneshot};
 use tracing::warn;
 use xmpp_web::server::Welcome;
 
-use crate::runtime::admission::Source;
+use crate::runtime::source::Source;
 use budget::Budget;
 pub(crate) use queue::Rank;
 use queue::{Queue, Ticket};

@@ -62,6 +62,9 @@ pub use self::reload::watch;
 pub use self::swapped::{Shown, Swapped};
 use self::verify::RoleJudge;
 
+/// The ALPN of an invited host.
+pub const ENROLMENT: &[u8] = b"xmpp-cluster-enrol/1";
+
 /// Checks key and certificate of the component port, without using them.
 ///
 /// # Errors
@@ -135,7 +138,7 @@ impl Tls {
         self.ca_dir.as_ref()?;
         let anybody = WebPkiClientVerifier::no_client_auth();
         let mut config = internal_server(anybody, &self.peer.load().key);
-        config.alpn_protocols = vec![crate::replication::peer::ENROLMENT.to_vec()];
+        config.alpn_protocols = vec![ENROLMENT.to_vec()];
         Some(Arc::new(config))
     }
 

@@ -18,8 +18,8 @@ use super::network::Network;
 use super::store::StoreFaults;
 use super::ways::Distances;
 use super::{HERE, Here};
+use crate::node::Node;
 use crate::node::settings::{Listen, Settings};
-use crate::node::{self, Node};
 use crate::security::tls::Tls;
 
 pub(super) const DOMAIN: &str = "example.test";
@@ -170,7 +170,7 @@ impl Host {
         let ended = Arc::new(Mutex::new(None));
         let (result, shutdown) = (Arc::clone(&ended), stop.clone());
         runtime.spawn(async move {
-            let how = node::run(settings, shutdown).await;
+            let how = crate::run(settings, shutdown).await;
             *result.lock().expect("no panic") = Some(how);
         });
         let here = Here {

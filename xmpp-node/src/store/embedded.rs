@@ -15,7 +15,6 @@ use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
 
 use super::gap::Gap;
-use crate::node::settings::Settings;
 use crate::security::identity::{STORE, STORE_PREFIX, sync_parent};
 
 /// Holds a damaged store until its successor is complete.
@@ -36,12 +35,12 @@ pub(crate) struct Embedded {
 
 impl Embedded {
     /// The store of the node with this id.
-    pub(crate) fn new(settings: &Settings, node: u64) -> Self {
-        let elsewhere = settings.store.dir.as_ref();
+    pub(crate) fn new(dir: &Path, config: &config::Store, node: u64) -> Self {
+        let elsewhere = config.dir.as_ref();
         Self {
-            dir: settings.dir.join(STORE),
+            dir: dir.join(STORE),
             elsewhere: elsewhere.map(|it| it.join(format!("{STORE_PREFIX}{}", NodeId(node)))),
-            config: settings.store.clone(),
+            config: config.clone(),
         }
     }
 

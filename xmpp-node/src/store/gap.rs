@@ -8,6 +8,8 @@ use xmpp_core::modules::store::{Owners, Record, journal};
 use xmpp_core::router::Router;
 use xmpp_store::{Batch, Database, Error};
 
+use super::backend::{self, Backend};
+
 /// The end of a gap, and what the state knows of its erasures.
 #[derive(Debug, Default)]
 pub(crate) struct Gap {
@@ -22,6 +24,13 @@ impl Gap {
             through: through.min(journal(router).trimmed()),
             owners: Owners::of(router),
         }
+    }
+
+    /// Starts a new epoch in a recovered state. If the store is embedded, returns the cluster id and the possible gap.
+    pub(crate) fn after_recovery(router: &mut Router, epoch: u64) -> Option<(String, Self)> {
+        backend::begin_epoch(router, epoch);
+        let is_embedded = Backend::decode(&journal(router).settings()?.backend).is_embedded();
+        is_embedded.then(|| (router.cluster().to_owned(), Self::new(router, u64::MAX)))
     }
 
     /// The batch that closes the gap in a database with this cursor. Blocks.

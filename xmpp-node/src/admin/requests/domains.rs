@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
-use xmpp_node_api::admin::{AdminError, Domain, DomainPart, DomainStatus, ErrorCode};
+use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 
@@ -18,25 +18,6 @@ use crate::replication::consensus::ConsensusError;
 const REMOVALS: usize = 16;
 
 impl Node {
-    /// All domains, beginning with the first one.
-    pub(crate) fn list_domains(&self) -> Vec<DomainStatus> {
-        let shown = self.settings.tls.shown().in_force();
-        let (router, first) = (self.streams.applied.router(), &self.settings.domain);
-        let names = [first]
-            .into_iter()
-            .chain(router.domains().keys().filter(|it| *it != first));
-        names
-            .filter_map(|name| {
-                Some(
-                    self.streams
-                        .domains
-                        .get(&router, name)?
-                        .status(&router, &shown),
-                )
-            })
-            .collect()
-    }
-
     pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
         self.streams
             .domains

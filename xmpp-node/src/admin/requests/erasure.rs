@@ -2,20 +2,18 @@
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::erasure::{self, Command, Period, Target};
+use xmpp_core::modules::erasure::{self, Command, Target};
 use xmpp_core::modules::store::Content;
-use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErasureStatus, ErasureTarget, ErrorCode, PendingErasure};
-use xmpp_node_api::time::Timestamp;
+use xmpp_core::router::{ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, PendingErasure};
 
 use crate::auth::domains::address;
 use crate::node::Node;
+use crate::node::status::services::{pending, shown};
 use crate::replication::consensus::ConsensusError;
 
 /// The number of commands that are under way at the same time.
 const AT_ONCE: usize = 16;
-/// The number of erasures that the status names.
-const SHOWN: usize = 20;
 
 impl Node {
     pub(super) async fn schedule_erasure(
@@ -56,15 +54,6 @@ impl Node {
 
     pub(super) fn list_erasures(&self) -> Vec<PendingErasure> {
         pending(&self.streams.applied.router()).collect()
-    }
-
-    pub(crate) fn erasure_status(&self) -> Option<ErasureStatus> {
-        let router = self.streams.applied.router();
-        let count = erasure::schedule(&router).count() as u64;
-        (count > 0).then(|| ErasureStatus {
-            count,
-            next: pending(&router).take(SHOWN).collect(),
-        })
     }
 
     /// Refuses to add something to a domain that is out of service, with which it would be erased.
@@ -148,28 +137,5 @@ impl Node {
             ErasureTarget::Files { days } => Ok(Target::Retention(Content::Files, *days)),
         };
         named.iter().map(target).collect()
-    }
-}
-
-fn pending(router: &Router) -> impl Iterator<Item = PendingErasure> {
-    let all = erasure::schedule(router).iter();
-    all.map(|(target, Period { since, due })| PendingErasure {
-        target: shown(router, target),
-        since: Timestamp::from_unix_ms(since),
-        due: Timestamp::from_unix_ms(due),
-    })
-}
-
-fn shown(router: &Router, target: &Target) -> ErasureTarget {
-    match target.clone() {
-        Target::User(user) => {
-            let name = user.entity().map_or(user.as_str(), |it| router.name_of(it));
-            let name = name.to_owned();
-            ErasureTarget::User { name }
-        }
-        Target::RoomService(domain) => ErasureTarget::RoomService { domain },
-        Target::Domain(name) => ErasureTarget::Domain { name },
-        Target::Retention(Content::Files, days) => ErasureTarget::Files { days },
-        Target::Retention(_, days) => ErasureTarget::Archive { days },
     }
 }

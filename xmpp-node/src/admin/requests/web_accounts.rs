@@ -8,8 +8,8 @@ use xmpp_web::passwords::{self, Account, PasswordError};
 
 use super::bridges::not_initialized;
 use crate::node::Node;
+use crate::node::web_accounts::LABEL;
 use crate::replication::consensus::ConsensusError;
-use crate::web::accounts::LABEL;
 
 impl Node {
     pub(super) fn list_web_accounts(&self) -> Vec<WebAccount> {

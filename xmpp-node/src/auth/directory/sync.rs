@@ -3,13 +3,11 @@
 //! A listing only proposes changes. Each is confirmed by a search for that one name, so an old listing disables nobody. If many users
 //! are missing at once, the server may be a replica that is still being filled: then nothing changes for [`DOUBT`].
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep};
-use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
@@ -18,11 +16,8 @@ use xmpp_node_api::time::Timestamp;
 use super::ldap::{Found, Ldap, Session};
 use super::users::{Refusal, Users};
 use super::{Directory, Kind, fault, lock};
-use crate::connection::StreamContext;
 use crate::replication::consensus::Consensus;
 
-/// The least time between two looks for changed settings.
-const LOOK: Duration = Duration::from_secs(1);
 /// The longest time until a call that has failed is repeated.
 const RETRY: Duration = Duration::from_secs(30);
 /// The names that are changed at the same time.
@@ -30,38 +25,9 @@ const AT_ONCE: usize = 8;
 /// How long many users must be missing before they count as having left.
 const DOUBT: Duration = Duration::from_mins(30);
 
-/// Keeps a task for each directory. It rests while the log does not grow.
-pub(crate) async fn run(context: Arc<StreamContext>, consensus: Arc<Consensus>) {
-    let (mut applied, mut tasks) = (context.applied.index(), HashMap::new());
-    applied.mark_changed();
-    while applied.changed().await.is_ok() {
-        let all: Vec<Arc<Directory>> = {
-            let router = context.applied.router();
-            router
-                .domains()
-                .keys()
-                .filter_map(|name| context.domains.get(&router, name)?.directory.clone())
-                .collect()
-        };
-        let mut former = std::mem::take(&mut tasks);
-        for directory in all {
-            // The task keeps its directory alive, so no other one can have this address.
-            let key = Arc::as_ptr(&directory).addr();
-            let start = || {
-                AbortOnDropHandle::new(tokio::spawn(
-                    directory.attend(Arc::clone(&context), Arc::clone(&consensus)),
-                ))
-            };
-            tasks.insert(key, former.remove(&key).unwrap_or_else(start));
-        }
-        drop(former);
-        sleep(LOOK).await;
-    }
-}
-
 impl Directory {
-    async fn attend(self: Arc<Self>, context: Arc<StreamContext>, consensus: Arc<Consensus>) {
-        tokio::join!(self.retry(), self.compare_as_leader(&context, &consensus));
+    pub(crate) async fn sync(&self, users: Users<'_>, consensus: &Consensus) {
+        tokio::join!(self.retry(), self.compare_as_leader(users, consensus));
     }
 
     /// Otherwise a node without log-ins would report a fault that is long over.
@@ -74,15 +40,9 @@ impl Directory {
         }
     }
 
-    async fn compare_as_leader(&self, context: &StreamContext, consensus: &Consensus) {
+    async fn compare_as_leader(&self, users: Users<'_>, consensus: &Consensus) {
         let Kind::Ldap(ldap) = &self.kind else { return };
-        let (users, mut leadership) = (
-            Users {
-                context,
-                domain: &self.domain,
-            },
-            consensus.leadership(),
-        );
+        let mut leadership = consensus.leadership();
         while !ldap.period().is_zero()
             && leadership
                 .wait_for(|it| it.role == NodeRole::Leader)

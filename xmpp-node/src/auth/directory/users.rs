@@ -12,7 +12,9 @@ use xmpp_core::router::{Command, ConfigureError};
 use xmpp_core::stream::Login;
 
 use super::Person;
-use crate::connection::StreamContext;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::leader_contact::LeaderContact;
+use crate::replication::proposals::Proposals;
 
 /// How long the cluster may take for a command.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -20,9 +22,12 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const STEP: usize = 256;
 
 /// The users of one domain.
-pub(super) struct Users<'a> {
-    pub(super) context: &'a StreamContext,
-    pub(super) domain: &'a str,
+pub(crate) struct Users<'a> {
+    pub(crate) applied: &'a AppliedState,
+    pub(crate) proposals: &'a Proposals,
+    pub(crate) contact: &'a LeaderContact,
+    pub(crate) max_users: u32,
+    pub(crate) domain: &'a str,
 }
 
 /// Why a change was not made.
@@ -46,7 +51,7 @@ impl Users<'_> {
         let (mut all, mut after) = (BTreeMap::new(), String::new());
         loop {
             {
-                let router = self.context.applied.router();
+                let router = self.applied.router();
                 let step: Vec<_> = router
                     .users_after(&after)
                     .take(STEP)
@@ -94,10 +99,7 @@ impl Users<'_> {
             {
                 return Err(Refusal::AnotherPerson);
             }
-            let (subject, most) = (
-                person.subject.as_str().into(),
-                self.context.domains.most_users,
-            );
+            let (subject, most) = (person.subject.as_str().into(), self.max_users);
             let command = accounts::Command::Admit {
                 user: user.clone(),
                 expected,
@@ -153,7 +155,7 @@ impl Users<'_> {
 
     /// The log-in of somebody who was just admitted.
     pub(super) fn login(&self, person: Person) -> Login {
-        let (address, router) = (self.address(&person.local), self.context.applied.router());
+        let (address, router) = (self.address(&person.local), self.applied.router());
         let account = accounts::account(&router, &address)
             .filter(|it| it.subject.as_deref() == Some(&*person.subject));
         match account.zip(router.user(&address)) {
@@ -169,7 +171,7 @@ impl Users<'_> {
     /// The groups of a person that have room for it. The others would be refused again at each comparison.
     fn groups(&self, person: &Person) -> Option<Membership> {
         let (mut wanted, address) = (person.membership.clone()?, self.address(&person.local));
-        let router = self.context.applied.router();
+        let router = self.applied.router();
         wanted
             .groups
             .retain(|group| shared_roster::has_room(&router, &address, group));
@@ -181,7 +183,7 @@ impl Users<'_> {
     }
 
     fn state(&self, local: &str) -> (Option<Account>, Membership) {
-        let (address, router) = (self.address(local), self.context.applied.router());
+        let (address, router) = (self.address(local), self.applied.router());
         (
             accounts::account(&router, &address).cloned(),
             shared_roster::membership(&router, &address)
@@ -199,14 +201,9 @@ impl Users<'_> {
     }
 
     async fn propose(&self, command: Command<'_>, if_full: Refusal) -> Result<(), Refusal> {
-        let StreamContext {
-            proposals,
-            applied,
-            contact,
-            ..
-        } = self.context;
+        let (proposals, applied) = (self.proposals, self.applied);
         let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
-        match timeout(contact.patience(PATIENCE), decision).await {
+        match timeout(self.contact.patience(PATIENCE), decision).await {
             Ok(Ok(Ok(()))) => Ok(()),
             Ok(Ok(Err(ConfigureError::Full))) => Err(if_full),
             _ => Err(Refusal::Undecided),

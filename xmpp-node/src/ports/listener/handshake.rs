@@ -17,7 +17,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Listening, Port, Shared, protocols};
 use crate::connection::{self, Identification, StreamContext, Welcome};
-use crate::ports::websocket::{self, Browser};
+use crate::ports::http::{self, Browser};
 use crate::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 use crate::runtime::stream_threads;
 use crate::security::tls::Shown;
@@ -112,12 +112,8 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             admitted: (permit, unauthenticated),
         };
         match secured {
-            Secured::Plain(socket) => {
-                tasks.spawn(websocket::serve(socket, browser, shared.clone()))
-            }
-            Secured::Tls(stream, _) => {
-                tasks.spawn(websocket::serve(stream, browser, shared.clone()))
-            }
+            Secured::Plain(socket) => tasks.spawn(http::serve(socket, browser, shared.clone())),
+            Secured::Tls(stream, _) => tasks.spawn(http::serve(stream, browser, shared.clone())),
         };
         return;
     }

@@ -13,7 +13,6 @@ use anyhow::ensure;
 use openraft::RaftLogReader as _;
 use openraft::type_config::alias::StoredMembershipOf;
 use tracing::info;
-use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::time::Timestamp;
 
@@ -26,9 +25,6 @@ use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
 use crate::replication::poison::{Guard, supervision};
-use crate::security::sealing;
-use crate::store::backend::{self, Backend};
-use crate::store::gap::Gap;
 
 /// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
 /// in years. Numbers in JSON are exact for two million such gaps.
@@ -56,17 +52,17 @@ pub(crate) async fn restore(
 
 /// Makes this node the only member of its cluster. The node keeps its whole log, also entries that it did not know to be
 /// committed: the others may have accepted them. `led` says whether this node was the last leader, and
-/// `witnesses` are further members that its log does not know. Returns the id of the cluster and the gap that its store
-/// may have, if each member has a store of its own.
+/// `witnesses` are further members that its log does not know. `prepare` can change the state before it is written.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
-pub(crate) async fn recover(
+pub(crate) async fn recover<T>(
     dir: &Path,
     local: &Local,
     led: bool,
     witnesses: Vec<u64>,
-) -> anyhow::Result<Option<(String, Gap)>> {
+    prepare: impl FnOnce(&mut Router) -> T,
+) -> anyhow::Result<T> {
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -126,16 +122,11 @@ pub(crate) async fn recover(
         first = first.index,
         "the cluster goes on with this node alone"
     );
-    backend::begin_epoch(&mut router, u64::from_le_bytes(sealing::random()?));
-    let journal = journal(&router);
-    let embedded = journal
-        .settings()
-        .filter(|it| Backend::decode(&it.backend).is_embedded());
-    let embedded = embedded.map(|_| (router.cluster().to_owned(), Gap::new(&router, u64::MAX)));
+    let prepared = prepare(&mut router);
     write(dir, local, first, router).await?;
     Record::delete(dir)?;
     Runs::open(dir, local.id).acquit()?;
-    Ok(embedded)
+    Ok(prepared)
 }
 
 /// The ids of the voters and all known addresses of members, from the directory of a node that cannot apply its log.

@@ -171,7 +171,7 @@ impl Rescued {
             self.gather_queue(router, session.name.as_str(), &session.queue);
         }
         for (name, user) in router.users().filter(|(_, user)| !user.offline.is_empty()) {
-            let address = crate::auth::domains::address(name, router.domain());
+            let address = crate::replication::applied_state::address(name, router.domain());
             self.gather_queue(router, &address, &user.offline);
         }
     }

@@ -16,9 +16,7 @@ use super::identity::PeerTls;
 use super::service::Service;
 use super::socket::TcpStream;
 use crate::runtime::workers::{Rank, Requester};
-
-/// The ALPN of an invited host.
-pub const ENROLMENT: &[u8] = b"xmpp-cluster-enrol/1";
+use crate::security::tls::ENROLMENT;
 
 /// Does the TLS handshake, and returns the connection of a node. `None`: it was an invited host, which has its answer.
 pub(super) async fn accept(

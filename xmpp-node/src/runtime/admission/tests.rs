@@ -1,5 +1,7 @@
 //! Which connections are admitted or closed while sources connect and disconnect.
 
+use std::net::IpAddr;
+
 use std::net::Ipv4Addr;
 
 use super::*;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::runtime::admission::Source;
+use crate::runtime::source::Source;
 
 /// The kind of port, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -34,6 +34,7 @@ use xmpp_node_client::issue::{Facts, set_validity};
 use xmpp_web::passwords::write_private;
 
 use super::PeerIdentity;
+use crate::runtime::config_file;
 use crate::security::identity::write_atomically;
 use crate::security::sealing::random;
 
@@ -204,7 +205,7 @@ pub fn renew(dir: &Path, domain: &str, now: Timestamp) -> Result<bool> {
 /// # Errors
 /// As [`renew`]. Faults of the configuration file are left to whoever loads it.
 pub fn renew_before_start(file: &Path) -> Result<bool> {
-    let Ok(config) = crate::node::settings::read(file) else {
+    let Ok(config) = config_file::read_text(file).and_then(|it| config_file::parse(&it)) else {
         return Ok(false);
     };
     let Some(dir) = config.cluster.ca_dir else {

@@ -23,7 +23,7 @@ use xmpp_node_client::tls::{Judge, NodeJudge, Shown, Verifier, provider, uncheck
 use zeroize::Zeroizing;
 
 use super::Invitation;
-use crate::replication::peer::ENROLMENT as PROTOCOL;
+use crate::security::tls::ENROLMENT as PROTOCOL;
 use crate::security::tls::authorities::Authorities;
 
 /// What the host asks for.

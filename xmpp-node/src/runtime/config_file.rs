@@ -9,14 +9,14 @@ use xmpp_node_api::config::{Config, Fault};
 
 const NEWER: &str = "; if a newer release wrote it, start that one";
 
-pub(super) fn read_text(path: &Path) -> Result<String, Fault> {
+pub(crate) fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);
     let bytes = watched::read(path, watched::MAX_BYTES).map_err(fault)?;
     let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
     Ok(text.to_string())
 }
 
-pub(super) fn parse(text: &str) -> Result<Config, Fault> {
+pub(crate) fn parse(text: &str) -> Result<Config, Fault> {
     let is_pasted = |line: &str| xmpp_files::pem::has_key(line.split('#').next().unwrap_or(line));
     if let Some(before) = text.lines().position(is_pasted) {
         let reason = "has a private key: put it into a file, and write the name of that file here";
@@ -37,14 +37,14 @@ pub(super) fn parse(text: &str) -> Result<Config, Fault> {
 }
 
 /// Whether the file has this key, which [`Config`] cannot tell from its default.
-pub(super) fn sets(text: &str, section: &str, key: &str) -> bool {
+pub(crate) fn sets(text: &str, section: &str, key: &str) -> bool {
     let table: toml::Table = toml::from_str(text).unwrap_or_default();
     table.get(section).and_then(|keys| keys.get(key)).is_some()
 }
 
 /// The keys whose values differ between two files, or the faults of the new one. An unknown key is only a warning: an upgrade
 /// writes the file for the newer release while the older one runs.
-pub(super) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
+pub(crate) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
     let table = |text: &str| {
         toml::from_str::<toml::Table>(text)
             .map(toml::Value::Table)

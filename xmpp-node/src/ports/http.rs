@@ -1,7 +1,20 @@
-//! The HTTP on one connection, until it ends or becomes a WebSocket.
+//! The HTTP and HTTPS ports. Serves the requests of one connection until it ends or is upgraded to a WebSocket.
+//!
+//! | Path | Answer |
+//! |---|---|
+//! | `/xmpp-websocket` | the upgrade, for the subprotocol `xmpp`, and for pages of allowed origins; `token` in the query, or a bearer token, is kept for the log-in |
+//! | `/http-bind` | BOSH under the same rules, see [`crate::ports::bosh`] |
+//! | both, for a plain `GET` | 200 |
+//! | `/upload/...` | files, see [`crate::ports::upload`] |
+//! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
+//! | `/health` | 200, or 503 while the node serves no streams |
+//! | `/` | 200 |
 //!
 //! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`. Once [`crate::ports::bosh::http`] or
 //! [`crate::ports::upload`] has admitted it, it may be idle for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
+
+mod discovery;
+mod routes;
 
 use std::convert::Infallible;
 use std::net::IpAddr;
@@ -19,31 +32,62 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use xmpp_core::stream::bosh::INACTIVITY;
 
-use super::http::{self, Asked};
-use super::{Browser, CLOSING};
+use self::routes::Asked;
 use crate::connection::Welcome;
+use crate::ports::Shared;
 use crate::ports::bosh;
-use crate::ports::listener::Shared;
 use crate::ports::proxies::Proxies;
+use crate::ports::websocket::{CLOSING, serve_stream};
 use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
+use crate::runtime::stream_threads;
+
+/// The path of the stream; also that of ejabberd and Prosody.
+const WEBSOCKET_PATH: &str = "/xmpp-websocket";
+/// The path of BOSH; also that of Prosody.
+const BOSH_PATH: &str = "/http-bind";
+
+/// A connection to a port for browsers.
+pub(crate) struct Browser {
+    /// Where it comes from, which may be a proxy.
+    pub(crate) address: IpAddr,
+    /// Whether it has TLS, or comes from a trusted proxy.
+    pub(crate) is_protected: bool,
+    pub(crate) proxies: Arc<Proxies>,
+    pub(crate) admitted: (ConnectionPermit, Unauthenticated),
+}
+
+/// Serves a connection of a browser until it is over.
+pub(crate) async fn serve<S>(socket: S, browser: Browser, shared: Shared)
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    // In a box, since the stream does not need that memory.
+    let upgraded = Box::pin(converse(socket, browser, &shared)).await;
+    if let Some((upgraded, token, admitted)) = upgraded {
+        stream_threads::spawn(
+            &shared.tasks,
+            serve_stream(upgraded, token, admitted, shared.context, shared.handshake),
+        );
+    }
+}
 
 /// What the requests of a connection share.
-pub(super) struct Conversation<'a> {
-    pub(super) shared: &'a Shared,
+struct Conversation<'a> {
+    shared: &'a Shared,
     /// See [`Browser`] for these three.
-    pub(super) address: IpAddr,
-    pub(super) is_protected: bool,
-    pub(super) proxies: &'a Proxies,
+    address: IpAddr,
+    is_protected: bool,
+    proxies: &'a Proxies,
     /// See [`bosh::http::Client::admitted`].
-    pub(super) admitted: Arc<Notify>,
+    admitted: Arc<Notify>,
     /// Whether the connection still has its permit among the unauthenticated.
-    pub(super) is_unauthenticated: AtomicBool,
+    is_unauthenticated: AtomicBool,
     /// The request for a WebSocket. The upgrade follows its answer.
-    pub(super) asked: Mutex<Option<Asked>>,
+    asked: Mutex<Option<Asked>>,
 }
 
 /// Answers requests. Returns the WebSocket, its token and its permits, if the connection becomes one.
-pub(super) async fn converse<S>(
+async fn converse<S>(
     socket: S,
     browser: Browser,
     shared: &Shared,
@@ -66,7 +110,7 @@ where
         asked: Mutex::new(None),
     };
     let service = service_fn(|request| async move {
-        Ok::<_, Infallible>(http::answer(request, conversation).await)
+        Ok::<_, Infallible>(routes::answer(request, conversation).await)
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

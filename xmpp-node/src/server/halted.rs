@@ -14,10 +14,9 @@ use tracing::{error, warn};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_api::status::Readiness;
 
-use super::Node;
-use super::parts::{PeerPort, peer_port, peer_settings};
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};
+use crate::node::parts::{PeerPort, peer_port, peer_settings};
 use crate::node::settings::Settings;
 use crate::observability::metrics::Metrics;
 use crate::replication::consensus::recovery::stored_members;
@@ -183,19 +182,6 @@ impl Halted {
 async fn ask(peers: &Peers, address: &str, own: &Report) -> Option<Report> {
     let (_, link) = peers.dial_once(address).await.ok()?;
     serde_json::from_slice(&link.request(KIND, vec![own.encode()], TIMEOUT).await.ok()?).ok()
-}
-
-impl Node {
-    /// Answers a halted member.
-    pub(crate) fn exchange_skips(&self, body: &[u8]) -> io::Result<Bytes> {
-        let (dir, applied) = (&self.settings.dir, &self.streams.applied);
-        let index = *applied.index().borrow();
-        let own = Report::read(dir, applied.run().node, &self.settings.name, index)?;
-        for fault in own.adopt(dir, &serde_json::from_slice(body)?)? {
-            applied.guard().skip(fault);
-        }
-        Ok(own.encode())
-    }
 }
 
 impl Service for Halted {

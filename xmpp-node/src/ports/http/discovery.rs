@@ -4,7 +4,7 @@ use hyper::Response;
 use hyper::header::{self, HeaderValue};
 use xmpp_core::text::escape;
 
-use super::{BOSH_PATH, PATH};
+use super::{BOSH_PATH, WEBSOCKET_PATH};
 
 /// Web pages of any origin may read it (XEP-0156, 3).
 pub(super) fn found(kind: &'static str, text: String) -> Response<String> {
@@ -32,13 +32,14 @@ pub(super) fn host_meta(host: &str) -> String {
     let host = escape(host);
     format!(
         "<?xml version='1.0' encoding='utf-8'?>\n<XRD xmlns='http://docs.oasis-open.org/ns/xri/xrd-1.0'>\n  \
-         <Link rel='{RELATION}' href='wss://{host}{PATH}'/>\n  \
+         <Link rel='{RELATION}' href='wss://{host}{WEBSOCKET_PATH}'/>\n  \
          <Link rel='{BOSH_RELATION}' href='https://{host}{BOSH_PATH}'/>\n</XRD>\n"
     )
 }
 
 pub(super) fn host_meta_json(host: &str) -> String {
-    let link = serde_json::json!({ "rel": RELATION, "href": format!("wss://{host}{PATH}") });
+    let link =
+        serde_json::json!({ "rel": RELATION, "href": format!("wss://{host}{WEBSOCKET_PATH}") });
     let bosh =
         serde_json::json!({ "rel": BOSH_RELATION, "href": format!("https://{host}{BOSH_PATH}") });
     serde_json::json!({ "links": [link, bosh] }).to_string()

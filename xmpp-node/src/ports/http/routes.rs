@@ -12,9 +12,8 @@ use hyper::{Method, Request, Response, StatusCode};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::conversation::Conversation;
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
-use super::{BOSH_PATH, PATH};
+use super::{BOSH_PATH, Conversation, WEBSOCKET_PATH};
 use crate::connection::Welcome;
 use crate::ports::{bosh, upload};
 use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
@@ -70,8 +69,10 @@ async fn answer_for_streams(
     let is_look = matches!(*request.method(), Method::GET | Method::HEAD) && !wants_websocket;
     let mut response = match request.uri().path() {
         // Jitsi Meet keeps its connection alive by such requests, and its health checks make them.
-        PATH | BOSH_PATH | "/http-bind/" if is_look => found("text/plain", about.to_owned()),
-        PATH => match upgrade(request, conversation) {
+        WEBSOCKET_PATH | BOSH_PATH | "/http-bind/" if is_look => {
+            found("text/plain", about.to_owned())
+        }
+        WEBSOCKET_PATH => match upgrade(request, conversation) {
             Ok((response, asked)) => {
                 *conversation
                     .asked

@@ -6,8 +6,8 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, info};
 use xmpp_web::{Passwords, Site};
 
-use super::Node;
 use crate::admin;
+use crate::node::Node;
 use crate::runtime::workers::OnWorkers;
 use crate::web;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use xmpp_node_api::status::Readiness;
 
-use super::Node;
 use crate::admin::health::Health;
+use crate::node::Node;
 
 impl Node {
     pub(super) fn health(self: &Arc<Self>) -> Health {

@@ -1,0 +1,250 @@
+//! Runs a [`Node`]: opens its ports, admin API and web pages, starts its tasks, and stops them.
+
+mod halted;
+mod health;
+mod pages;
+
+use std::collections::HashMap;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use tokio::net::TcpListener;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+
+use crate::admin;
+use crate::admin::requests::forwarding::Answers;
+use crate::node::Node;
+use crate::node::membership::Removed;
+use crate::node::parts::{admission_bounds, peer_port, raise_file_limit};
+use crate::node::settings::Settings;
+use crate::ports::bosh::Bosh;
+use crate::ports::listener;
+use crate::ports::proxies::Proxies;
+use crate::ports::upload::Files;
+use crate::replication::poison::supervision;
+use crate::security::tls;
+
+/// The minimum interval between checks for changed directory settings.
+const SYNC_PERIOD: Duration = Duration::from_secs(1);
+
+/// Runs a node until `shutdown`.
+///
+/// If its id was removed from the cluster, or its memory is outdated, it leaves a tombstone, deletes its log, and goes on
+/// as a new, empty node. After a removal it asks its seeds to take it in only if it was removed while it was away.
+/// Otherwise it waits for a request to join, or for the next start of the process.
+///
+/// # Errors
+/// A port, file or certificate cannot be used at the start, or storage or consensus failed later.
+pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
+    raise_file_limit(settings.limits.connections);
+    let settings = Arc::new(settings);
+    if let Some(fault) = supervision::inherited() {
+        halted::run(&settings, fault, &shutdown).await?;
+        if shutdown.is_cancelled() {
+            return Ok(());
+        }
+    }
+    let mut seeded = true;
+    while let Some(removed) = live(Arc::clone(&settings), seeded, &shutdown).await? {
+        seeded = removed != Removed::Running;
+        removed.conclude(seeded, &settings).await?;
+    }
+    Ok(())
+}
+
+/// Runs a node until `shutdown`, or until it is no longer a member.
+async fn live(
+    settings: Arc<Settings>,
+    seeded: bool,
+    shutdown: &CancellationToken,
+) -> anyhow::Result<Option<Removed>> {
+    let node = Node::open(settings, seeded).await?;
+    #[cfg(test)]
+    crate::simulation::opened(&node);
+    let tasks = TaskTracker::new();
+    node.start(&tasks).await?;
+    let mut removed = node.removed.subscribe();
+    let ended = tokio::select! {
+        () = shutdown.cancelled() => Ok(None),
+        // The sender lives as long as the node.
+        Ok(how) = removed.wait_for(Option::is_some) => Ok(how.clone()),
+        fatal = node.consensus.failed() => Err(anyhow::anyhow!("fatal: {fatal}")),
+    };
+    match ended {
+        Ok(None) => node.shut_down().await,
+        // Commands that are still under way will not be decided here, so there is nothing to wait for.
+        Ok(Some(_)) => node.send_elsewhere(),
+        Err(_) => {}
+    }
+    node.stop.cancel();
+    node.peers.shutdown().await;
+    node.consensus.shutdown().await;
+    tasks.close();
+    let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
+    node.streams.store.close().await;
+    if let Ok(Some(how)) = &ended {
+        node.rescue(how)?;
+        let identity = node
+            .identity
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        match (how, identity) {
+            // The directory belongs to whoever changes it next.
+            (Removed::Recovery(_), identity) => drop(identity),
+            (_, Some(identity)) => identity.bury()?,
+            (_, None) => {}
+        }
+    }
+    ended
+}
+
+impl Node {
+    async fn start(self: &Arc<Self>, tasks: &TaskTracker) -> anyhow::Result<()> {
+        // A simulated node has no port but the one for other nodes.
+        let ports = match cfg!(test) {
+            true => None,
+            false => Some(self.ports()?),
+        };
+        let peer = peer_port(self.settings.listen.peer)?;
+        let limits = &self.settings.limits;
+        let bosh = Bosh::new(
+            Arc::clone(&self.streams),
+            self.peers.clone(),
+            admission_bounds(limits),
+            limits.handshake_timeout,
+            tasks.clone(),
+        );
+        let (peers, service) = (
+            self.peers.clone(),
+            Arc::new(Answers {
+                node: Arc::clone(self),
+                bosh: Arc::clone(&bosh),
+                consensus: self.consensus.service(),
+            }),
+        );
+        tasks.spawn(async move { peers.serve(peer, service).await });
+        self.consensus.run(tasks, &self.stop);
+        if let Some(ports) = ports {
+            self.serve(ports, bosh, tasks).await?;
+        }
+        self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
+        self.spawn(tasks, Self::belong);
+        self.spawn(tasks, Self::look_for_members);
+        self.spawn(tasks, Self::welcome);
+        self.spawn(tasks, Self::compare);
+        self.spawn(tasks, Self::log_overridden_keys);
+        self.spawn(tasks, Self::tell_changes);
+        Ok(())
+    }
+
+    /// Serves everybody but other nodes.
+    async fn serve(
+        self: &Arc<Self>,
+        ports: Vec<(TcpListener, listener::Port, Proxies)>,
+        bosh: Arc<Bosh>,
+        tasks: &TaskTracker,
+    ) -> anyhow::Result<()> {
+        let listen = &self.settings.listen;
+        let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
+        let shared = listener::Shared {
+            files: Arc::clone(&files),
+            context: Arc::clone(&self.streams),
+            admission: Arc::clone(&self.admission),
+            shown: self.settings.tls.shown(),
+            handshake: self.settings.limits.handshake_timeout,
+            tasks: tasks.clone(),
+            bosh: Arc::clone(&bosh),
+        };
+        for (listener, port, proxies) in ports {
+            tasks.spawn(listener::accept(
+                listener,
+                port,
+                proxies,
+                shared.clone(),
+                self.stop.clone(),
+            ));
+        }
+        self.spawn(tasks, async |node| node.admission.displace_slow().await);
+        self.spawn(tasks, async move |_| bosh.displace_slow().await);
+        self.spawn(tasks, |_| files.run());
+        self.spawn(tasks, Self::watch_capacities);
+        self.spawn(tasks, sync_directories);
+        let socket = admin::listen::socket(&listen.socket)
+            .await
+            .with_context(|| {
+                format!("admin.socket: cannot listen on {}", listen.socket.display())
+            })?;
+        tasks.spawn(admin::serve_socket(socket, self.clone(), self.stop.clone()));
+        if let Some(address) = listen.admin {
+            let listener = admin::listen::tcp(address)
+                .await
+                .with_context(|| format!("admin.listen: cannot listen on {address}"))?;
+            let (tls, control) = (Arc::clone(&self.settings.tls), self.clone());
+            tasks.spawn(admin::serve_tls(listener, tls, control, self.stop.clone()));
+        }
+        if let Some(address) = listen.metrics {
+            let listener = admin::listen::tcp(address)
+                .await
+                .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
+            tasks.spawn(admin::health::serve(
+                listener,
+                self.health(),
+                self.stop.clone(),
+            ));
+        }
+        self.serve_pages(tasks).await;
+        // Every 10 s, on SIGHUP, and on request (`reload`).
+        tasks.spawn(tls::watch(
+            Arc::clone(&self.settings.tls),
+            |_| {},
+            self.stop.clone(),
+        ));
+        Ok(())
+    }
+
+    fn spawn<F: Future<Output = ()> + Send + 'static>(
+        self: &Arc<Self>,
+        tasks: &TaskTracker,
+        task: impl FnOnce(Arc<Self>) -> F,
+    ) {
+        let (stop, task) = (self.stop.clone(), task(Arc::clone(self)));
+        tasks.spawn(async move {
+            stop.run_until_cancelled(task).await;
+        });
+    }
+}
+
+/// Keeps a task for each directory. It rests while the log does not grow.
+async fn sync_directories(node: Arc<Node>) {
+    let context = &node.streams;
+    let (mut applied, mut tasks) = (context.applied.index(), HashMap::new());
+    applied.mark_changed();
+    while applied.changed().await.is_ok() {
+        let all: Vec<_> = {
+            let router = context.applied.router();
+            router
+                .domains()
+                .keys()
+                .filter_map(|name| context.domains.get(&router, name)?.directory.clone())
+                .collect()
+        };
+        let mut former = std::mem::take(&mut tasks);
+        for directory in all {
+            // The task keeps its directory alive, so no other one can have this address.
+            let key = Arc::as_ptr(&directory).addr();
+            let node = Arc::clone(&node);
+            let sync = async move {
+                let users = node.streams.users(&directory);
+                directory.sync(users, &node.consensus).await;
+            };
+            let start = || AbortOnDropHandle::new(tokio::spawn(sync));
+            tasks.insert(key, former.remove(&key).unwrap_or_else(start));
+        }
+        drop(former);
+        sleep(SYNC_PERIOD).await;
+    }
+}

@@ -1,0 +1,143 @@
+//! Checks that the server's modules depend on each other in one direction only.
+
+use std::fs;
+use std::path::Path;
+
+const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
+
+/// The layers from the bottom to the top, each with its independent modules in the same order.
+const LAYERS: &[(&str, &str)] = &[
+    (
+        "runtime",
+        "config_file ticks stream_threads source workers admission",
+    ),
+    (
+        "observability",
+        "log_file log_filter trace metrics events refusals",
+    ),
+    ("security", "sealing identity tls"),
+    (
+        "replication",
+        "peer proposals leader_contact detach_times meter poison applied_state consensus",
+    ),
+    ("store", ""),
+    (
+        "auth",
+        "passwords throttle key_file http_client jwt extdisco directory domains",
+    ),
+    ("connection", ""),
+    ("ports", "proxies upload bosh websocket http listener"),
+    ("node", ""),
+    ("admin", ""),
+    ("web", ""),
+    ("server", ""),
+];
+
+/// The position of a path in [`LAYERS`]: its layer, and its module if that is listed.
+fn rank(path: &str) -> Option<(usize, Option<usize>)> {
+    let mut names = path.split("::");
+    let (layer, module) = (names.next()?, names.next());
+    let index = LAYERS.iter().position(|it| it.0 == layer)?;
+    let mut modules = LAYERS[index].1.split_whitespace();
+    Some((index, modules.position(|it| Some(it) == module)))
+}
+
+/// The path at the start of `text`, or one path for each item if it ends in braces.
+fn paths(text: &str) -> Vec<String> {
+    let end = text.find(|it: char| !it.is_alphanumeric() && !"_:".contains(it));
+    let (path, rest) = text.split_at(end.unwrap_or(text.len()));
+    let group = rest.strip_prefix('{').and_then(|it| it.split_once("};"));
+    let items = group.map_or("", |it| it.0.trim_end().trim_end_matches(','));
+    items
+        .split(',')
+        .map(|it| format!("{path}{}", it.trim()))
+        .collect()
+}
+
+/// The paths that `module` uses in `source` although they are above it, or in no layer.
+fn violations(module: &str, source: &str) -> Vec<String> {
+    let own = rank(module).unwrap_or_else(|| panic!("add {module} to LAYERS"));
+    let source = source
+        .split("#[cfg(test)]\nmod tests {")
+        .next()
+        .unwrap_or(source);
+    let is_code =
+        |line: &&str| !line.trim().starts_with("//") && !line.ends_with("// A released path.");
+    let mut code = source
+        .lines()
+        .filter(is_code)
+        .collect::<Vec<_>>()
+        .join("\n");
+    let names: Vec<_> = ["crate"].into_iter().chain(module.split("::")).collect();
+    for kept in 1..names.len() {
+        code = code.replace(
+            &"super::".repeat(names.len() - kept),
+            &(names[..kept].join("::") + "::"),
+        );
+    }
+    let used = code.split("crate::").skip(1).flat_map(paths);
+    // The simulation replaces the network and the disk, and exists only in tests.
+    used.filter(|it| !it.starts_with("simulation::") && rank(it).is_none_or(|it| it > own))
+        .collect()
+}
+
+/// Each module below `directory` with its source, without tests.
+fn modules(directory: &Path, prefix: &str) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    for entry in fs::read_dir(directory).expect("a directory") {
+        let path = entry.expect("an entry").path();
+        let name = path.file_stem().expect("a name").to_string_lossy();
+        let module = format!("{prefix}{name}");
+        if name == "tests" || ["bin", "lib", "simulation"].contains(&module.as_str()) {
+            continue;
+        }
+        if path.is_dir() {
+            all.extend(modules(&path, &format!("{module}::")));
+        } else if path.extension().is_some_and(|it| it == "rs") {
+            all.push((module, fs::read_to_string(&path).expect("a file")));
+        }
+    }
+    all
+}
+
+#[test]
+fn modules_use_only_those_below_them() {
+    for (module, source) in modules(Path::new(SOURCE), "") {
+        let found = violations(&module, &source);
+        assert!(found.is_empty(), "{module} must not use {found:?}");
+    }
+}
+
+/// Several layers add methods to `Node`, and calling one needs no import.
+#[test]
+fn no_layer_calls_a_node_method_of_a_higher_layer() {
+    let mut all = modules(Path::new(SOURCE), "");
+    all.retain(|(module, _)| rank(module) >= rank("node"));
+    for (upper, source) in &all {
+        let blocks = source
+            .split("\nimpl Node {")
+            .skip(1)
+            .filter_map(|it| it.split("\n}").next());
+        let lines = blocks
+            .flat_map(str::lines)
+            .filter(|it| it.starts_with("    pub ") || it.starts_with("    pub(crate)"));
+        for (name, _) in lines.filter_map(|it| it.split_once("fn ")?.1.split_once(['(', '<'])) {
+            for (lower, source) in all.iter().filter(|it| rank(&it.0) < rank(upper)) {
+                let calls = |receiver| source.contains(&format!("{receiver}.{name}("));
+                assert!(
+                    !calls("self") && !calls("node"),
+                    "{lower} must not call {name} of {upper}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn each_form_of_an_upward_path_is_found() {
+    let source = "use crate::{runtime, node}; use super::listener::Port; use super::super::web; crate::tls::provider(); crate::store::Store";
+    assert_eq!(
+        violations("ports::bosh", source),
+        ["node", "ports::listener::Port", "web", "tls::provider"]
+    );
+}
