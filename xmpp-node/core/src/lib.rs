@@ -23,6 +23,7 @@
 //! | [`stream`] | one state machine for each kind of stream |
 //! | [`router`] | the kernel of the replicated state machine: sessions, queues, ledger and quotas |
 //! | `module` | what a feature must provide, and what it may react to |
+//! | `user_list` | the limits of rosters and blocklists |
 //! | [`modules`] | the ordered list of features, each in its own folder |
 
 pub mod ns;
@@ -55,3 +56,4 @@ pub mod router;
 
 mod module;
 pub mod modules;
+mod user_list;

@@ -119,3 +119,5 @@ pub const XMLNS: &str = "http://www.w3.org/2000/xmlns/";
 
 /// The name by which somebody wants to be shown (XEP-0172).
 pub const NICK: &str = "http://jabber.org/protocol/nick";
+/// Versions 0.2 and 0.3 of moderated message retraction (XEP-0425).
+pub const MODERATE: [&str; 2] = ["urn:xmpp:message-moderate:0", "urn:xmpp:message-moderate:1"];

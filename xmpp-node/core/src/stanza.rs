@@ -20,6 +20,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 pub use self::extdisco::{RelayLogin, RelayOffer};
 pub(crate) use self::hints::Coalescing;
 pub use self::routed::RoutedStanza;
+pub(crate) use self::routed::{presence_of, stanza_id};
 use crate::check::Span;
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
 use crate::framer::Element;

@@ -32,7 +32,6 @@ pub(super) use self::deletion::delete;
 pub use self::deletion::{FoundMessage, StoredMessage};
 pub use self::entry::issuer;
 pub(super) use self::entry::{Entry, id_of_sent, receive};
-pub(super) use self::moderation::claims_moderation;
 use self::preferences::Preferences;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
@@ -42,6 +41,7 @@ use super::store::{self, Change, Collection, Content};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
+use crate::ns::MODERATE;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level,
     ModuleCommand, Router, Shared, checksum_numbers,
@@ -262,13 +262,9 @@ impl Module for Archive {
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
             Entity::User(user) if has_archive(router, user) => &[MAM, EXTENDED, SEARCH],
-            Entity::Room(room) if room_has_archive(router, room) => &[
-                MAM,
-                EXTENDED,
-                SEARCH,
-                moderation::MODERATE[0],
-                moderation::MODERATE[1],
-            ],
+            Entity::Room(room) if room_has_archive(router, room) => {
+                &[MAM, EXTENDED, SEARCH, MODERATE[0], MODERATE[1]]
+            }
             Entity::Server(_) | Entity::User(_) | Entity::Room(_) => &[],
         }
     }

@@ -17,8 +17,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::roster::{self, LIST_BYTES, OVERHEAD};
-use super::transfer::Tally;
 use super::{muc, presence};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -26,6 +24,7 @@ use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
 use crate::stanza::Kind;
+use crate::user_list::{LIST_BYTES, OVERHEAD, Tally};
 use crate::xml::{Xml, element};
 
 /// JIDs that a user may block.
@@ -289,7 +288,7 @@ fn push(cx: &mut Effects<'_>, user: BareJid<'_>, change: &'static str, jids: &Bl
     let payload = element(change).ns(ns::BLOCKING).child(jids.items());
     for id in cx.sessions_of(user) {
         if cx.session_state(THIS, id) == Some(&true) {
-            roster::send_push(cx, id, &payload);
+            cx.send_push(id, &payload);
         }
     }
 }

@@ -163,20 +163,7 @@ fn to_all(
 /// The best resource, unless offline messages must be delivered first.
 fn direct_recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
     router.account(user).filter(|it| it.offline.is_empty())?;
-    best_resource(router, user)
-}
-
-/// See the module documentation.
-pub(super) fn best_resource(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
-    // A detached client that gets carbons misses nothing if another one is chosen.
-    let sleeps = |id: SessionId| {
-        carbons::is_enabled(router, id)
-            && router.session(id).is_some_and(|it| it.attached.is_none())
-    };
-    presence::resources(router, user)
-        .filter(|(_, it)| it.priority >= 0)
-        .max_by_key(|(id, it)| (!sleeps(*id), *it))
-        .map(|(session, _)| session)
+    offline::best_resource(router, user)
 }
 
 /// Gives an item of an ended session to the `best` resource, or ends it. Returns the item if it is to be stored offline.

@@ -2,12 +2,12 @@
 //!
 //! The queue and its bounds belong to the kernel, since its stanzas are accepted ones.
 
-use super::{carbons, delivery};
+use super::{carbons, presence};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Event, Module, NoCommand, Outcome};
 use crate::ns;
-use crate::router::{Effects, Level, Router};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 #[derive(Clone, Copy)]
@@ -91,7 +91,7 @@ pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedSta
 /// Delivers the user's offline messages, if a resource is available.
 pub(super) fn deliver(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if has_messages(cx, user)
-        && let Some(best) = delivery::best_resource(cx, user)
+        && let Some(best) = best_resource(cx, user)
     {
         cx.flush(user, best);
     }
@@ -101,4 +101,17 @@ fn has_messages(router: &Router, user: BareJid<'_>) -> bool {
     router
         .account(user)
         .is_some_and(|it| !it.offline.is_empty())
+}
+
+/// The resource that receives a message to the bare JID. The header of `delivery` has the rule.
+pub(super) fn best_resource(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
+    // A detached client that gets carbons misses nothing if another one is chosen.
+    let sleeps = |id: SessionId| {
+        carbons::is_enabled(router, id)
+            && router.session(id).is_some_and(|it| it.attached.is_none())
+    };
+    presence::resources(router, user)
+        .filter(|(_, it)| it.priority >= 0)
+        .max_by_key(|(id, it)| (!sleeps(*id), *it))
+        .map(|(session, _)| session)
 }

@@ -24,7 +24,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, NoCommand, Outcome};
 use crate::router::{Effects, Level, Priority, Router, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::{Kind, RoutedStanza, presence_of};
 
 /// The longest presence that is accepted and stored, in bytes.
 pub(crate) const PRESENCE_BYTES: usize = 16 << 10;
@@ -76,12 +76,15 @@ impl Module for Presence {
         if !roster::is_subscribed(cx, from.bare_str(), user) {
             cx.send(
                 sender,
-                of_type("unsubscribed", user.as_str(), from.bare_str()),
+                presence_of("unsubscribed", user.as_str(), from.bare_str()),
             );
         } else if is_available(cx, user) {
             send_all(cx, user, (sender, &from), None);
         } else {
-            cx.send(sender, of_type("unavailable", user.as_str(), from.as_str()));
+            cx.send(
+                sender,
+                presence_of("unavailable", user.as_str(), from.as_str()),
+            );
         }
         Some(Outcome::Handled)
     }
@@ -118,15 +121,6 @@ pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
     resources(router, user).next().is_some()
 }
 
-/// A presence without content.
-pub(super) fn of_type(kind: &str, from: &str, to: &str) -> RoutedStanza {
-    RoutedStanza::made(
-        Kind::Presence,
-        &[("from", from), ("to", to), ("type", kind)],
-        "",
-    )
-}
-
 /// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
 /// bridge. Only subscriptions pass between a user and a JID that the user has blocked.
 pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
@@ -136,7 +130,7 @@ pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     {
         return;
     }
-    match local_user(cx, to).filter(|it| it.as_str() == to) {
+    match cx.local_user(to).filter(|it| it.as_str() == to) {
         Some(user) => {
             for session in resources(cx, user)
                 .map(|(session, _)| session)
@@ -183,7 +177,7 @@ pub(super) fn hide(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
         send_to(
             cx,
             contact,
-            &of_type("unavailable", client.as_str(), contact),
+            &presence_of("unavailable", client.as_str(), contact),
         );
     }
 }
@@ -199,7 +193,7 @@ pub(super) fn hide_from(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn
             continue;
         };
         for to in told {
-            send_to(cx, &to, &of_type("unavailable", client.as_str(), &to));
+            send_to(cx, &to, &presence_of("unavailable", client.as_str(), &to));
         }
     }
 }
@@ -217,7 +211,10 @@ pub(super) fn exchange_with(
         for (session, client) in clients(cx, user) {
             if is_offline(cx, &contact) {
                 // A contact that has gone meanwhile still seems to be there.
-                cx.send(session, of_type("unavailable", &contact, client.as_str()));
+                cx.send(
+                    session,
+                    presence_of("unavailable", &contact, client.as_str()),
+                );
             } else {
                 probe(cx, &contact, (session, &client));
             }
@@ -311,7 +308,10 @@ fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Ro
     };
     let (full, was_broadcast) = (client.as_str(), old.presence.is_some());
     let farewell = farewell.filter(|it| it.bytes.len() <= PRESENCE_BYTES);
-    let gone = farewell.map_or_else(|| of_type("unavailable", full, full), RoutedStanza::clone);
+    let gone = farewell.map_or_else(
+        || presence_of("unavailable", full, full),
+        RoutedStanza::clone,
+    );
     if was_broadcast {
         broadcast(cx, client, &gone);
     }
@@ -348,7 +348,7 @@ fn catch_up(cx: &mut Effects<'_>, (session, client): Client<'_>) {
 /// Sends the presence of a contact to a client. A bridge is asked for it.
 fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
     let own = client.bare_str();
-    match local_user(cx, contact) {
+    match cx.local_user(contact) {
         Some(other) => {
             if is_available(cx, other)
                 && roster::is_subscribed(cx, own, other)
@@ -357,7 +357,7 @@ fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
                 send_all(cx, other, (session, client), None);
             }
         }
-        None => send_to(cx, contact, &of_type("probe", client.as_str(), contact)),
+        None => send_to(cx, contact, &presence_of("probe", client.as_str(), contact)),
     }
 }
 
@@ -390,11 +390,8 @@ fn clients(router: &Router, user: BareJid<'_>) -> Vec<(SessionId, Jid)> {
         .collect()
 }
 
-/// The user that a JID at an XMPP domain names, whether or not it exists.
-pub(super) fn local_user<'a>(router: &Router, jid: &'a str) -> Option<BareJid<'a>> {
-    BareJid::of(jid).filter(|it| router.is_local(it.domain()))
-}
-
 fn is_offline(router: &Router, contact: &str) -> bool {
-    local_user(router, contact).is_some_and(|user| !is_available(router, user))
+    router
+        .local_user(contact)
+        .is_some_and(|user| !is_available(router, user))
 }

@@ -14,7 +14,7 @@ use crate::jid::BareJid;
 use crate::module::{Iq, Module, NoCommand, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
-use crate::tag::Child;
+use crate::tag::{Child, parsed};
 use crate::xml::{Element, Xml, element};
 
 const ELEMENTS: usize = 100;
@@ -183,7 +183,7 @@ pub(super) fn import(
     if key == bookmarks::KEY
         && let Some(all) = bookmarks::merged(cx, user, &element, replaces)
     {
-        put(cx, user, bookmarks::parsed(&all))
+        put(cx, user, parsed(&all))
     } else if replaces || !has(cx, user, &element) {
         put(cx, user, [element])
     } else {

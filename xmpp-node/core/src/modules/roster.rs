@@ -19,17 +19,18 @@ mod subscriptions;
 mod transfer;
 pub(crate) mod versions;
 
+pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
-pub(super) use self::items::{LIST_BYTES, OVERHEAD, Subscription};
 pub(super) use self::subscriptions::pending_requests;
 pub(super) use self::transfer::{export, import};
-pub(super) use self::versions::{push_shared, send_push};
+pub(super) use self::versions::push_shared;
 use super::{pep, presence, shared_roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router};
+use crate::user_list::LIST_BYTES;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Rosters(());

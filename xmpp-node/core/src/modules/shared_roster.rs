@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::roster::items::{Contact, OVERHEAD, TEXT_BYTES};
 use super::{accounts, roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Module, Stored};
@@ -16,6 +15,7 @@ use crate::router::{
     ChecksummedMap, ConfigureError, Effects, Level, ModuleCommand, Position, Router, Shared,
     checksum, checksum_numbers,
 };
+use crate::user_list::{OVERHEAD, TEXT_BYTES};
 
 /// The most members of a group. Each log-in of one of them sends a presence to all others.
 pub const MEMBERS: usize = 1000;
@@ -284,7 +284,7 @@ pub(super) fn colleagues<'a>(router: &'a Router, user: BareJid<'_>) -> Vec<&'a s
 }
 
 /// The groups that a user shares with a bare JID.
-fn common<'a>(
+pub(super) fn common<'a>(
     router: &'a Router,
     user: BareJid<'_>,
     other: &str,
@@ -301,35 +301,6 @@ fn common<'a>(
 
 pub(super) fn are_colleagues(router: &Router, user: BareJid<'_>, other: &str) -> bool {
     common(router, user, other).next().is_some()
-}
-
-/// The item for a colleague, given what the user has stored of it; `None` for anybody else.
-pub(super) fn item(
-    router: &Router,
-    user: BareJid<'_>,
-    jid: &str,
-    stored: Option<&Contact>,
-) -> Option<Contact> {
-    let mut shared = common(router, user, jid).peekable();
-    shared.peek()?;
-    let stored = stored.cloned().unwrap_or_default();
-    let further: Vec<String> = shared
-        .filter(|it| !stored.groups.contains(it))
-        .cloned()
-        .collect();
-    Some(Contact {
-        name: if stored.name.is_empty() {
-            membership(router, jid)?.name.clone()
-        } else {
-            stored.name
-        },
-        groups: [stored.groups, further].concat(),
-        listed: true,
-        to: true,
-        from: true,
-        changed: stored.changed,
-        ..Contact::default()
-    })
 }
 
 /// The position at which the colleagues of a user have last changed.

@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::part::{Message, Part, Tally, Text};
+pub use self::part::Part;
+pub use super::archive::transfer::Message;
 pub use super::muc::transfer::RoomData;
 use super::muc::{self, RoomEvent};
-use super::pep::bookmarks::parsed;
-pub use super::pep::transfer::PepNode;
+pub use super::pep::transfer::{PepNode, Text};
 pub use super::roster::items::Contact;
 use super::shared_roster::Membership;
 use super::store::Collection;
@@ -27,6 +27,8 @@ use crate::router::{
 };
 use crate::scram::Hash;
 use crate::stanza::{Kind, RoutedStanza};
+use crate::tag::parsed;
+pub use crate::user_list::Tally;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Transfer(());

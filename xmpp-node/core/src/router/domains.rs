@@ -20,6 +20,11 @@ pub struct Domain {
 }
 
 impl Router {
+    /// The user that a JID at an XMPP domain names, whether or not it exists.
+    pub(crate) fn local_user<'a>(&self, jid: &'a str) -> Option<BareJid<'a>> {
+        BareJid::of(jid).filter(|it| self.is_local(it.domain()))
+    }
+
     /// Whether users can be at this domain.
     #[must_use]
     pub fn is_local(&self, domain: &str) -> bool {

@@ -10,7 +10,8 @@ use super::entry::packing::Packed;
 use super::{Context, Item, Level, Position, Router, SessionId};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Outcome, Stored};
-use crate::stanza::RoutedStanza;
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::Xml;
 
 /// A module's handle on the state, while one command is applied.
 pub(crate) struct Effects<'a> {
@@ -196,6 +197,16 @@ impl Effects<'_> {
         {
             self.router.note_sent(session, stanza);
         }
+    }
+
+    /// Sends an IQ set of the server to a client. Returns whether there was space.
+    pub(crate) fn send_push(&mut self, to: SessionId, payload: &Xml) -> bool {
+        let (index, offset) = self.position();
+        let id = format!("push-{index}-{offset}");
+        self.jid_of(to).is_some_and(|jid| {
+            let attributes = [("to", jid.as_str()), ("id", &id), ("type", "set")];
+            self.send(to, RoutedStanza::made(Kind::Iq, &attributes, payload))
+        })
     }
 
     /// The session that receives a stanza to a client's full JID, or to a JID at a bridge.

@@ -48,7 +48,8 @@ use crate::modules::muc::{Affiliation, Muc, Occupant, Role, Room, RoomChange, Ro
 use crate::modules::presence::Presence;
 use crate::modules::private_xml::PrivateXml;
 use crate::modules::roster::Rosters;
-use crate::modules::roster::items::{Contact, LIST_BYTES, Roster};
+use crate::modules::roster::items::{Contact, Roster};
+use crate::user_list::LIST_BYTES;
 
 use crate::error::StanzaCondition;
 use crate::framer::{Frame, Framer};

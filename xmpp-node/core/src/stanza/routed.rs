@@ -3,6 +3,7 @@
 mod replies;
 
 use std::borrow::Cow;
+use std::fmt::Display;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use memchr::memmem;
@@ -14,7 +15,7 @@ use crate::tag::{
     namespace_of, raw_attribute,
 };
 use crate::text::{unescape_attribute, unescape_text};
-use crate::xml::Xml;
+use crate::xml::{Xml, element};
 
 /// A stanza in the log or in a queue: `bytes[..tag_len]` is the start tag, and the rest is content
 /// and end tag.
@@ -306,4 +307,16 @@ impl RoutedStanza {
         self.bytes
             .split_at((self.tag_len as usize).min(self.bytes.len()))
     }
+}
+
+/// A presence without content.
+pub(crate) fn presence_of(kind: &str, from: &str, to: &str) -> RoutedStanza {
+    let attributes = [("from", from), ("to", to), ("type", kind)];
+    RoutedStanza::made(Kind::Presence, &attributes, "")
+}
+
+/// The element with the id that the entity `by` has assigned to a stanza (XEP-0359).
+pub(crate) fn stanza_id(id: impl Display, by: impl Display) -> Xml {
+    let start = element("stanza-id").ns(ns::STANZA_ID);
+    start.attr("id", id).attr("by", by).empty()
 }

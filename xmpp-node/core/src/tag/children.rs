@@ -191,6 +191,11 @@ fn after_end<'a>(tag: &str, content: &'a str) -> Option<&'a str> {
     (!has(&[b"<", name].concat()) && !has(CDATA)).then_some(rest)
 }
 
+/// The first element of a checked text.
+pub(crate) fn parsed(text: &str) -> Option<Child<'_>> {
+    Children::new("<a>", text).next()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

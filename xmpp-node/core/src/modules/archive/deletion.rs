@@ -6,15 +6,15 @@
 use serde::{Deserialize, Serialize};
 
 use super::moderation::{Notice, RETRACT};
-use super::transfer::{collection, id_of, stanza_id};
+use super::transfer::{collection, id_of};
 use super::{Entry, query};
 use crate::jid::BareJid;
 use crate::modules::muc;
-use crate::modules::pep::bookmarks::parsed;
 use crate::modules::store::{self, Change, Collection, Data, Query, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, Router};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
+use crate::tag::parsed;
 use crate::xml::{Xml, element};
 
 /// Where a message is, and what its tombstone keeps.

@@ -1,6 +1,5 @@
 //! Puts messages into archives, and gives them their ids.
 
-use super::transfer::stanza_id;
 use super::{
     DAILY_BYTES, HOUR, RoomArchive, THIS, has_archive, of_room, of_user, preferences,
     room_has_archive, rules, settings,
@@ -11,7 +10,7 @@ use crate::module::{Envelope, Outcome};
 use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, Level, Priority, Router, Session, Shortage};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::Xml;
 
 /// The bytes that a row takes besides its message.

@@ -3,30 +3,19 @@
 //!
 //! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
 
-use super::transfer::stanza_id;
 use super::{Entry, of_room, parties, query};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::muc::{self, Role};
 use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, Row, RowId};
+use crate::ns::MODERATE;
 use crate::router::{Effects, Router, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
-use crate::tag::Child;
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::{Xml, element};
 
-pub(super) const MODERATE: [&str; 2] =
-    ["urn:xmpp:message-moderate:0", "urn:xmpp:message-moderate:1"];
 pub(super) const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
 const FASTEN: &str = "urn:xmpp:fasten:0";
-
-/// Whether the child of a message says what only a room may say: that a moderator has retracted something.
-pub(in crate::modules) fn claims_moderation(child: &Child<'_>) -> bool {
-    let is_claim = |it: &Child<'_>| MODERATE.iter().any(|version| it.is("moderated", version));
-    is_claim(child)
-        || matches!(child.name, "retract" | "retracted" | "apply-to")
-            && child.children().any(|it| is_claim(&it))
-}
 
 /// The request of a moderator.
 pub(super) struct Retraction<'a> {

@@ -3,20 +3,20 @@
 //! Clients page after the last id that they have seen, so an imported message keeps its id. The tag of its row is the hash of that id,
 //! and its text has the id as a `<stanza-id/>`.
 
-use std::fmt::Display;
+use serde::{Deserialize, Serialize};
 
 use super::preferences::{self, Preferences};
 use super::{entry, of_room, of_user};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::muc;
-use crate::modules::pep::bookmarks::parsed;
 use crate::modules::store::{self, Change, Collection, Data, Row, RowId};
-use crate::modules::transfer::Message;
 use crate::ns;
 use crate::router::{ConfigureError, Effects, Priority, Router};
-use crate::tag::Child;
-use crate::xml::{Xml, element};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
+use crate::tag::{Child, parsed};
+use crate::user_list::OVERHEAD;
+use crate::xml::Xml;
 
 /// The id under which clients know the message of a row.
 #[must_use]
@@ -31,15 +31,46 @@ pub fn id_of(row: &Row) -> String {
     foreign.map_or_else(|| row.id.to_string(), String::from)
 }
 
-pub(super) fn stanza_id(id: impl Display, by: BareJid<'_>) -> Xml {
-    element("stanza-id")
-        .ns(ns::STANZA_ID)
-        .attr("id", id)
-        .attr("by", by)
-        .empty()
+/// A message that a server has stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Message {
+    /// Its id in an archive.
+    pub id: String,
+    /// When the server has got it, in milliseconds since 1970.
+    pub time: u64,
+    tag_len: u32,
+    text: Data,
 }
 
 impl Message {
+    /// A message with its id and its time.
+    #[must_use]
+    pub fn new(id: String, time: u64, stanza: &RoutedStanza) -> Self {
+        Self {
+            id,
+            time,
+            tag_len: stanza.tag_len,
+            text: Data(stanza.bytes.clone()),
+        }
+    }
+
+    /// The message itself.
+    #[must_use]
+    pub fn stanza(&self) -> RoutedStanza {
+        RoutedStanza {
+            kind: Kind::Message,
+            answerable: true,
+            tag_len: self.tag_len,
+            bytes: self.text.0.clone(),
+        }
+    }
+
+    /// About the bytes that it takes in a queue or a store.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        (self.id.len() + self.text.0.len()) as u64 + 2 * OVERHEAD
+    }
+
     /// The id of its row in an archive. A message that a cluster like this one has exported gets the one that it had.
     #[must_use]
     pub fn row_id(&self) -> RowId {

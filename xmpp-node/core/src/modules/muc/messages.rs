@@ -194,7 +194,7 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
                 _ => router.state(THIS).serves(from.domain()),
             })
         }
-        _ if router.level() >= Level::V0_3 && archive::claims_moderation(child) => true,
+        _ if router.level() >= Level::V0_3 && claims_moderation(child) => true,
         // Clients trust a result of the archive by the bare JID of its sender.
         Some(namespace)
             if router.level() >= Level::V0_4 && namespace.starts_with("urn:xmpp:mam:") =>
@@ -203,6 +203,14 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
         }
         _ => is_ours(router, child),
     }
+}
+
+/// Whether the child of a message says what only a room may say: that a moderator has retracted something.
+fn claims_moderation(child: &Child<'_>) -> bool {
+    let is_claim = |it: &Child<'_>| ns::MODERATE.iter().any(|ns| it.is("moderated", ns));
+    is_claim(child)
+        || matches!(child.name, "retract" | "retracted" | "apply-to")
+            && child.children().any(|it| is_claim(&it))
 }
 
 /// The id of a message that is not archived.

@@ -1,7 +1,6 @@
 //! The avatar of a user (XEP-0084) as the photo of the vCard, and its hash in presences (XEP-0153, XEP-0398).
 
 use super::access::{STRANGER, may_read};
-use super::bookmarks::parsed;
 use super::config::{Access, Config};
 use super::directory::Item;
 use super::publishing::check_space;
@@ -13,6 +12,7 @@ use crate::modules::muc;
 use crate::modules::presence::{self, PRESENCE_BYTES};
 use crate::router::{Effects, Router};
 use crate::stanza::RoutedStanza;
+use crate::tag::parsed;
 use crate::xml::{Xml, element};
 
 pub(super) const DATA: &str = "urn:xmpp:avatar:data";

@@ -14,7 +14,7 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::private_xml;
 use crate::router::{Effects, Router};
-use crate::tag::{Child, Children};
+use crate::tag::{Child, parsed};
 use crate::xml::{Element, Xml, element};
 
 pub(super) const NODE: &str = "urn:xmpp:bookmarks:1";
@@ -205,10 +205,6 @@ fn items<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Item] {
     directory(router, user)
         .node(NODE)
         .map_or(&[], |it| &it.items)
-}
-
-pub(in crate::modules) fn parsed(text: &str) -> Option<Child<'_>> {
-    Children::new("<a>", text).next()
 }
 
 /// The element in private storage, if its children can stand elsewhere.

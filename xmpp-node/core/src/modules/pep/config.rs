@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::directory::ITEMS;
 use super::{Refusal, bookmarks};
 use crate::data_form::{DataForm, Field};
-use crate::modules::roster::items::{GROUPS, TEXT_BYTES};
+use crate::modules::roster::items::GROUPS;
 use crate::tag::Child;
+use crate::user_list::TEXT_BYTES;
 use crate::xml::Xml;
 
 const NODE_CONFIG: &str = "http://jabber.org/protocol/pubsub#node_config";

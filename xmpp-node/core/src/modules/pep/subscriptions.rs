@@ -12,7 +12,7 @@ use super::reading::send_last;
 use super::{OWNER, PUBSUB, Refusal, Request, THIS, change_node, directory, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::{muc, presence};
+use crate::modules::muc;
 use crate::router::{Effects, Party, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
@@ -268,9 +268,7 @@ pub(super) fn index<'a>(
         .nodes()
         .flat_map(|(_, it)| it.named())
         .collect();
-    let users = jids
-        .into_iter()
-        .filter(|it| presence::local_user(cx, it).is_some());
+    let users = jids.into_iter().filter(|it| cx.local_user(it).is_some());
     let keys: Vec<_> = users
         .map(|it| (format!("{it}/{owner}"), named.contains(it)))
         .collect();

@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::bookmarks::{self, parsed};
 use super::config::Config;
 use super::directory::{ITEMS, NAME_BYTES, Node, Payload, bare, entry_size};
 use super::publishing::{
     INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
 };
-use super::{Refusal, VCARD, avatar, change_node, directory, rooms, subscriptions, vcard};
+use super::{
+    Refusal, VCARD, avatar, bookmarks, change_node, directory, rooms, subscriptions, vcard,
+};
 use crate::jid::BareJid;
 use crate::modules::private_xml;
-use crate::modules::store::Collection;
-use crate::modules::transfer::{Part, Text};
+use crate::modules::store::{Collection, RowId};
+use crate::modules::transfer::Part;
 use crate::router::{ConfigureError, Effects, Router};
-use crate::tag::Child;
+use crate::tag::{Child, parsed};
 
 /// A node of PEP as other servers have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +32,15 @@ pub struct PepNode<T = String> {
     pub subscribers: Vec<String>,
     /// The id and the payload of each item, oldest first.
     pub items: Vec<(String, T)>,
+}
+
+/// A text that is exported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Text {
+    /// The text itself.
+    Inline(String),
+    /// The row of the store that has it.
+    Stored(Collection, RowId),
 }
 
 impl PepNode {

@@ -8,7 +8,6 @@ use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::access::STRANGER;
-use super::bookmarks::parsed;
 use super::config::Config;
 use super::directory::bare;
 use super::publishing::{check_space, detached, put, remove_items};
@@ -17,7 +16,7 @@ use super::{Refusal, Request, avatar, directory};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::router::{Effects, Router};
-use crate::tag::{Child, checked, first_tag};
+use crate::tag::{Child, checked, first_tag, parsed};
 use crate::xml::{Xml, element};
 
 pub(in crate::modules) const VCARD: &str = "vcard-temp";

@@ -36,6 +36,7 @@ use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Position, Shared, checksum, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
+use crate::user_list::OVERHEAD;
 use crate::xml::{Xml, element};
 pub(crate) use set::RosterSet;
 
@@ -43,18 +44,11 @@ pub(crate) use set::RosterSet;
 pub(crate) const CONTACTS: usize = 1000;
 /// Contacts that are not in the list and only sent a subscription request.
 pub(crate) const STRANGERS: usize = 250;
-/// The bytes of the list as clients get it in one stanza. Every node builds that stanza whenever a
-/// client requests the list. This is half of what a stanza of a client may have by default.
-pub(crate) const LIST_BYTES: u64 = 128 << 10;
 /// Groups of a contact.
 pub(crate) const GROUPS: usize = 32;
-/// The longest name of a contact or group, in bytes (RFC 6121, 2.1.2.3, 2.1.2.6).
-pub(crate) const TEXT_BYTES: usize = 1023;
 /// The longest subscription request that is stored as it was sent, in bytes. Of a longer one, only
 /// its existence is stored.
 pub(crate) const REQUEST_BYTES: usize = 2048;
-/// The bytes that a contact counts for in addition to its text.
-pub(crate) const OVERHEAD: u64 = 128;
 
 /// The roster of a user, by bare JIDs. Contacts are replaced and never changed in place, so the roster always knows its sizes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{blocking, pep, presence, shared_roster};
 use crate::router::{Effects, Priority, Router};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::{Kind, RoutedStanza, presence_of};
 
 /// Handles a subscription stanza that a client sends.
 pub(super) fn send(
@@ -110,7 +110,7 @@ pub(in crate::modules) fn pending_requests(
         all.filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
     let requests = pending.map(|(jid, contact)| match contact.request.clone() {
         Some((tag_len, bytes)) => RoutedStanza::restored(Kind::Presence, tag_len, bytes),
-        None => presence::of_type(Subscription::Subscribe.as_str(), jid, user.as_str()),
+        None => presence_of(Subscription::Subscribe.as_str(), jid, user.as_str()),
     });
     requests.collect()
 }
@@ -131,7 +131,7 @@ fn send_for(cx: &mut Effects<'_>, user: BareJid<'_>, to: &str, what: Subscriptio
         user,
         to,
         what,
-        &presence::of_type(what.as_str(), user.as_str(), to),
+        &presence_of(what.as_str(), user.as_str(), to),
     );
 }
 
@@ -142,7 +142,7 @@ fn forward(
     what: Subscription,
     stanza: &RoutedStanza,
 ) {
-    match presence::local_user(cx, to) {
+    match cx.local_user(to) {
         Some(user) => receive(cx, from.as_str(), user, what, stanza),
         None => presence::send_to(cx, to, stanza),
     }

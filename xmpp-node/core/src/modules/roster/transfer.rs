@@ -1,11 +1,11 @@
 //! Imports and exports a roster.
 
-use super::items::{CONTACTS, Contact, Effect, GROUPS, LIST_BYTES, TEXT_BYTES};
+use super::items::{CONTACTS, Contact, Effect, GROUPS};
 use super::{THIS, change_contact, check_space, versions};
 use crate::jid::BareJid;
-use crate::modules::transfer::Tally;
 use crate::router::{ConfigureError, Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
+use crate::user_list::{LIST_BYTES, TEXT_BYTES, Tally};
 
 impl Contact {
     /// The text of its pending request, if that is stored.

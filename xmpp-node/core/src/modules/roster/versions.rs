@@ -23,7 +23,6 @@ use crate::module::{Iq, Outcome};
 use crate::modules::shared_roster;
 use crate::ns;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Position, Router, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// The most contacts that are sent one by one. If more have changed, the whole roster costs no more.
@@ -117,10 +116,7 @@ pub(in crate::modules) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, j
         return;
     };
     let stored = roster.get(jid).filter(|it| it.listed);
-    let item = match shared_roster::item(cx, user, jid, stored)
-        .as_ref()
-        .or(stored)
-    {
+    let item = match shared_item(cx, user, jid, stored).as_ref().or(stored) {
         Some(contact) => contact.item(jid),
         None => element("item")
             .attr("jid", jid)
@@ -152,25 +148,15 @@ fn as_seen(router: &Router, user: BareJid<'_>, known: Option<Version>) -> Option
         return Some(roster);
     }
     for jid in shared_roster::colleagues(router, user) {
-        if let Some(item) = shared_roster::item(router, user, jid, roster.get(jid)) {
+        if let Some(item) = shared_item(router, user, jid, roster.get(jid)) {
             roster.put(jid, item);
         }
     }
     Some(roster)
 }
 
-/// Sends an IQ set of the server to a client. Returns whether there was space.
-pub(in crate::modules) fn send_push(cx: &mut Effects<'_>, to: SessionId, payload: &Xml) -> bool {
-    let (index, offset) = cx.position();
-    let id = format!("push-{index}-{offset}");
-    cx.jid_of(to).is_some_and(|jid| {
-        let attributes = [("to", jid.as_str()), ("id", &id), ("type", "set")];
-        cx.send(to, RoutedStanza::made(Kind::Iq, &attributes, payload))
-    })
-}
-
 fn push_to(cx: &mut Effects<'_>, id: SessionId, payload: &Xml) {
-    if cx.session_state(THIS, id) == Some(&true) && !send_push(cx, id, payload) {
+    if cx.session_state(THIS, id) == Some(&true) && !cx.send_push(id, payload) {
         cx.change_session(THIS, id, |interested| *interested = false);
     }
 }
@@ -198,6 +184,35 @@ fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&String, &Conta
 /// The contacts that the user sees.
 fn listed(roster: &Roster) -> impl Iterator<Item = (&String, &Contact)> {
     roster.iter().filter(|(_, contact)| contact.listed)
+}
+
+/// The item for a colleague, given what the user has stored of it; `None` for anybody else.
+fn shared_item(
+    router: &Router,
+    user: BareJid<'_>,
+    jid: &str,
+    stored: Option<&Contact>,
+) -> Option<Contact> {
+    let mut shared = shared_roster::common(router, user, jid).peekable();
+    shared.peek()?;
+    let stored = stored.cloned().unwrap_or_default();
+    let further: Vec<String> = shared
+        .filter(|it| !stored.groups.contains(it))
+        .cloned()
+        .collect();
+    Some(Contact {
+        name: if stored.name.is_empty() {
+            shared_roster::membership(router, jid)?.name.clone()
+        } else {
+            stored.name
+        },
+        groups: [stored.groups, further].concat(),
+        listed: true,
+        to: true,
+        from: true,
+        changed: stored.changed,
+        ..Contact::default()
+    })
 }
 
 #[cfg(test)]

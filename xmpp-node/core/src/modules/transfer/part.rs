@@ -2,15 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Contact, PepNode, RoomData, had_waiting};
+use super::{Contact, Message, PepNode, RoomData, had_waiting};
 use crate::jid::BareJid;
-use crate::modules::pep::bookmarks::{self, parsed};
-use crate::modules::roster::OVERHEAD;
+use crate::modules::pep::bookmarks;
 use crate::modules::shared_roster::Membership;
-use crate::modules::store::{Collection, Data, RowId};
 use crate::modules::{archive, blocking, muc, pep, private_xml, roster, shared_roster};
 use crate::router::Router;
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::RoutedStanza;
+use crate::tag::parsed;
+use crate::user_list::OVERHEAD;
 use crate::xml::Xml;
 
 /// One thing that a user or a room has. JIDs are normalised, and each text is one element that the framer has checked.
@@ -36,74 +36,6 @@ pub enum Part<T = String> {
     ArchivePreferences(String),
 }
 
-/// A text that is exported.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Text {
-    /// The text itself.
-    Inline(String),
-    /// The row of the store that has it.
-    Stored(Collection, RowId),
-}
-
-/// A message that a server has stored.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Message {
-    /// Its id in an archive.
-    pub id: String,
-    /// When the server has got it, in milliseconds since 1970.
-    pub time: u64,
-    tag_len: u32,
-    text: Data,
-}
-
-/// Counts the elements of a list towards its bounds.
-#[derive(Debug, Default)]
-pub struct Tally {
-    count: usize,
-    bytes: u64,
-}
-
-impl Tally {
-    /// Counts an element if it fits into so many elements and bytes.
-    pub(in crate::modules) fn add(&mut self, bytes: u64, most: (usize, u64)) -> bool {
-        let fits = self.count < most.0 && self.bytes + bytes <= most.1;
-        if fits {
-            (self.count, self.bytes) = (self.count + 1, self.bytes + bytes);
-        }
-        fits
-    }
-}
-
-impl Message {
-    /// A message with its id and its time.
-    #[must_use]
-    pub fn new(id: String, time: u64, stanza: &RoutedStanza) -> Self {
-        Self {
-            id,
-            time,
-            tag_len: stanza.tag_len,
-            text: Data(stanza.bytes.clone()),
-        }
-    }
-
-    /// The message itself.
-    #[must_use]
-    pub fn stanza(&self) -> RoutedStanza {
-        RoutedStanza {
-            kind: Kind::Message,
-            answerable: true,
-            tag_len: self.tag_len,
-            bytes: self.text.0.clone(),
-        }
-    }
-
-    /// About the bytes that it takes in a queue or a store.
-    #[must_use]
-    pub fn size(&self) -> u64 {
-        (self.id.len() + self.text.0.len()) as u64 + 2 * OVERHEAD
-    }
-}
-
 impl RoutedStanza {
     /// The stanza as an element that declares the namespace of clients, as an export has it.
     #[must_use]
@@ -113,7 +45,7 @@ impl RoutedStanza {
 }
 
 impl Part {
-    /// The bound that it exceeds by itself. [`Tally`] and [`PepNode::item_fault`] check the elements of lists.
+    /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::item_fault`] check the elements of lists.
     #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {

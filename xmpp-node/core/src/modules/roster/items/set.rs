@@ -1,12 +1,13 @@
 //! Reads a roster set: the request by which a client changes its contact list (RFC 6121, 2.1.5).
 //! The bounds are those of [`super`].
 
-use super::{GROUPS, TEXT_BYTES};
+use super::GROUPS;
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::stanza::RoutedStanza;
 use crate::tag::{Piece, TagReader, is_empty_tag};
 use crate::text::unescape_text;
+use crate::user_list::TEXT_BYTES;
 
 /// The change of a contact that a client asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
