@@ -13,7 +13,7 @@ pub(crate) struct DataForm {
 }
 
 /// A field of a form.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Field {
     var: String,
     kind: &'static str,

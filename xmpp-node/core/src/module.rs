@@ -4,6 +4,7 @@
 //! holds them, and takes care of snapshots, digests, budgets and removal. Only a value of the module's own type opens them, and only
 //! the module can make that value. All else that a module changes goes through [`Effects`].
 
+mod events;
 mod list;
 
 use std::fmt::Debug;
@@ -11,15 +12,14 @@ use std::fmt::Debug;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::events::{Access, Event, Fact, Message, MessageId, OwnPresence, RoomIq};
 pub(crate) use self::list::{Entry, Listed, modules};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::erasure;
-use crate::modules::muc::RoomEvent;
-use crate::modules::store::{Answer, Lookup};
+use crate::modules::store::Owners;
 use crate::router::{
-    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, Tally, TokenClaims,
+    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, Tally,
 };
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
@@ -81,6 +81,35 @@ pub(crate) trait Module: Copy {
         None
     }
 
+    /// A message is about to be delivered. Returns the id under which the module will store it, or the outcome that rejects it.
+    fn message_arriving(
+        cx: &mut Effects<'_>,
+        message: Message<'_>,
+    ) -> Option<Result<MessageId, Outcome>> {
+        None
+    }
+
+    /// A message that has an id can no longer be rejected. A room has not broadcast it yet.
+    fn message_accepted(cx: &mut Effects<'_>, message: Message<'_>, id: MessageId) {}
+
+    /// A message was queued for a user, or broadcast in a room.
+    fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {}
+
+    /// The `stanza-id` for a client's copy of the current message, if not the default one. `sent` is whether its user is the sender.
+    fn copy_id(cx: &Effects<'_>, to: SessionId, message: &RoutedStanza, sent: bool) -> Option<Xml> {
+        None
+    }
+
+    /// Answers an IQ on behalf of a room or an occupant. The room words an `Err`.
+    fn room_iq(cx: &mut Effects<'_>, iq: RoomIq<'_>) -> Option<Result<Outcome, StanzaCondition>> {
+        None
+    }
+
+    /// Whether a fact is true in this module. Mark it `#[inline]`, so that only the module that owns the fact costs time.
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        false
+    }
+
     /// Reacts to an event.
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {}
 
@@ -128,19 +157,30 @@ pub(crate) trait Module: Copy {
         false
     }
 
-    /// The domains of its services that service discovery lists as items.
-    fn domains(state: &Self::State) -> Vec<&str> {
-        Vec::new()
+    /// The one of [`Self::domains`] to which a domain belongs, which may be that of a tenant.
+    fn service_of<'a>(router: &'a Router, domain: &str) -> Option<&'a str> {
+        None
     }
 
-    /// The type and the JID of each of its services that a domain names as an identity of the category `component`.
-    fn components(state: &Self::State, domain: &str) -> Vec<(&'static str, String)> {
+    /// The domains of its services that service discovery lists as items.
+    fn domains(state: &Self::State) -> Vec<&str> {
         Vec::new()
     }
 
     /// The features in service discovery that depend on its settings.
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         &[]
+    }
+
+    /// Adds to the description of an entity in service discovery.
+    fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {}
+
+    /// Adds its collections in the store. **A module that creates collections must implement this**, or a gap erases their rows.
+    fn collections(router: &Router, owners: &mut Owners) {}
+
+    /// The daily quota of a user in the store, in bytes, and the retention of rows in days.
+    fn storage_limits(router: &Router) -> Option<(u64, Option<u32>)> {
+        None
     }
 
     /// The time at which it wants [`Event::Tick`], in milliseconds since 1970.
@@ -155,11 +195,6 @@ pub(crate) trait Module: Copy {
 
     /// Is called before an occupant gets its own available presence, and returns elements for that presence.
     fn own_presence(cx: &mut Effects<'_>, presence: &OwnPresence<'_>) -> Option<Xml> {
-        None
-    }
-
-    /// A form that extends the domain's answer in service discovery (XEP-0128).
-    fn server_info(state: &Self::State) -> Option<DataForm> {
         None
     }
 
@@ -257,6 +292,21 @@ pub(crate) enum Entity<'a> {
     User(BareJid<'a>),
     /// A room.
     Room(BareJid<'a>),
+    /// Any room service.
+    RoomService,
+}
+
+/// What modules add to an [`Entity`], besides features.
+#[derive(Default)]
+pub(crate) struct Info {
+    /// The category, type and name of each additional identity of a domain or user.
+    pub(crate) identities: Vec<(&'static str, &'static str, Option<String>)>,
+    /// The JIDs of a domain's items.
+    pub(crate) items: Vec<String>,
+    /// The forms of a domain (XEP-0128).
+    pub(crate) forms: Vec<DataForm>,
+    /// Fields for the form of a room.
+    pub(crate) fields: Vec<Field>,
 }
 
 impl Iq<'_> {
@@ -298,41 +348,4 @@ impl From<Result<Xml, StanzaCondition>> for Outcome {
     fn from(answer: Result<Xml, StanzaCondition>) -> Self {
         answer.map_or_else(Self::Error, Self::Result)
     }
-}
-
-/// Something that modules may react to.
-#[derive(Clone, Copy)]
-pub(crate) enum Event<'a> {
-    /// A client has bound a resource.
-    Bound(SessionId),
-    /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk, or its availability has changed.
-    Deliverable(SessionId),
-    /// A client has sent this unavailable presence or, without one, its session is about to end.
-    Unavailable(SessionId, Option<&'a RoutedStanza>),
-    /// A user who existed has got a new password.
-    PasswordChanged(BareJid<'a>),
-    /// The last session of the bridge with this domain has ended.
-    BridgeGone(&'a str),
-    /// An anonymous user has shown a token, after it has bound or resumed its session.
-    Authorized(SessionId, &'a TokenClaims),
-    /// Something has happened in a room.
-    Room(BareJid<'a>, RoomEvent<'a>),
-    /// A store has answered a lookup. The content of its collection says which module has begun it.
-    Answered(&'a Lookup, &'a Answer),
-    /// A domain of users has got new settings, or was removed.
-    DomainChanged(&'a str),
-    /// The erasure of a target takes a step. The module that has its data acts on it.
-    Erasure(&'a erasure::Target, erasure::Step),
-    /// The [`Module::deadline`] of a module has come.
-    Tick,
-}
-
-/// The presence that an occupant is about to get of itself.
-pub(crate) struct OwnPresence<'a> {
-    pub(crate) room: BareJid<'a>,
-    pub(crate) nick: &'a str,
-    /// Whether it has just entered, or has asked again to enter.
-    pub(crate) is_joining: bool,
-    /// The nick of the occupant who has caused it, or nothing.
-    pub(crate) actor: &'a str,
 }

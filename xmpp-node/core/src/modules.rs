@@ -2,45 +2,45 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `erasure` must come first, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps` and `jitsi`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
+//! Among the others, `erasure` must come first, `blocking` must come before all that deliver, `archive` before `carbons`, `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
 use crate::router::Level;
 
 modules! {
-    erasure::Erasure,
+    erasure::Erasure(Command),
     blocking::Blocking,
-    archive::Archive,
+    archive::Archive(Command),
     carbons::Carbons,
     roster::Rosters,
-    pep::Pep,
+    pep::Pep(Command),
     caps::Capabilities,
-    jitsi::Jitsi,
-    muc::Muc,
+    jitsi::Jitsi(Command),
+    muc::Muc(Command),
     last_activity::LastActivity,
     presence::Presence,
-    push::Push,
+    push::Push(Command),
     offline::Offline,
     delivery::Delivery,
     private_xml::PrivateXml,
-    password::Password,
-    upload::Upload,
+    password::Password(Command),
+    upload::Upload(Command),
     extdisco::ExternalServices,
     disco::Discovery,
     ping::Ping,
     version::Version,
     time::EntityTime,
-    contact_addresses::ContactAddresses,
-    accounts::Accounts,
-    abuse::Abuse,
-    shared_roster::SharedRoster,
-    transfer::Transfer,
+    contact_addresses::ContactAddresses(Command),
+    accounts::Accounts(Command),
+    abuse::Abuse(Command),
+    shared_roster::SharedRoster(Command),
+    transfer::Transfer(Command),
     incarnation::Incarnations,
-    web_accounts::WebAccounts,
+    web_accounts::WebAccounts(Command),
     disabled_chat::DisabledChat,
     shares::Shares,
-    store::Store,
+    store::Store(Command),
 }
 
 /// What a module says of itself.

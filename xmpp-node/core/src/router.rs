@@ -81,6 +81,7 @@ pub(crate) use checksum::{Shared, checksum, checksum_numbers};
 pub use configure::ConfigureError;
 pub(crate) use digest::Digest;
 pub use dispatch::ModuleCommand;
+pub(crate) use dispatch::{each, first};
 pub use domains::{Domain, MAX_DOMAINS};
 pub(crate) use effects::Effects;
 pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};

@@ -30,9 +30,9 @@ pub(crate) trait Listed: Module {
 }
 
 /// Declares the listed modules, the structures that hold their state, and `each_module!(M => expression)`, which yields an array
-/// with the value of the expression for each module `M`, in order.
+/// with the value of the expression for each module `M`, in order. A type in parentheses converts into a command of the router.
 macro_rules! modules {
-    ($($name:ident::$type:ident,)*) => {
+    ($($name:ident::$type:ident $(($command:ident))?,)*) => {
         $(pub mod $name;)*
 
         #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -60,6 +60,12 @@ macro_rules! modules {
             fn session(slots: &SessionSlots) -> &Self::Session { &slots.$name }
             fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session { &mut slots.$name }
         })*
+
+        $($(impl From<$name::$command> for $crate::router::Command<'static> {
+            fn from(command: $name::$command) -> Self {
+                $crate::router::ModuleCommand::wrap::<$name::$type>(&command)
+            }
+        })?)*
 
         macro_rules! each_module {
             ($module:ident => $expression:expr) => {

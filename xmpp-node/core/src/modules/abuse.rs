@@ -14,7 +14,7 @@ use super::upload::{self, FileId, Head};
 use super::{incarnation, push};
 use crate::jid::Jid;
 use crate::module::{Event, Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, ModuleCommand, Router, SessionId};
+use crate::router::{ConfigureError, Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 #[derive(Clone, Copy)]
@@ -47,12 +47,6 @@ pub enum Object {
     File(FileId, Head),
     /// All offline messages, or those from one bare JID or domain. Their senders get errors.
     OfflineMessages(Option<Jid>),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Abuse>(&command)
-    }
 }
 
 /// The number of all deletions so far.

@@ -8,12 +8,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::erasure::{self, Step, Target};
-use super::transfer;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
-use crate::router::{
-    ConfigureError, Effects, Level, ModuleCommand, Router, checksum, checksum_numbers,
-};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum, checksum_numbers};
 use crate::scram::Hash;
 
 #[derive(Clone, Copy)]
@@ -63,12 +60,6 @@ pub enum Command {
     Enable(Jid),
     /// Ends the session with this full JID.
     EndSession(Jid),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Accounts>(&command)
-    }
 }
 
 /// The account of the user with this bare JID, if it exists.
@@ -176,7 +167,7 @@ impl Module for Accounts {
                     None => {
                         cx.put_user(user, &[], most)?;
                         // A comparison adds users long before they log in.
-                        transfer::set_untouched(cx, user);
+                        cx.emit(Event::Provisioned(user));
                     }
                     Some(_) if cx.is_anonymous(user) => return Err(ConfigureError::Exists),
                     // Two devices may log in for the first time at once.

@@ -31,22 +31,23 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::deletion::delete;
 pub use self::deletion::{FoundMessage, StoredMessage};
 pub use self::entry::issuer;
-pub(super) use self::entry::{Entry, id_of_sent, receive};
 use self::preferences::Preferences;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
-use super::jitsi;
 use super::muc::{self, RoomEvent};
-use super::store::{self, Change, Collection, Content};
+use super::store::{self, Change, Collection, Content, Owners};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
+use crate::module::{
+    Entity, Envelope, Event, Fact, Iq, Message, MessageId, Module, Outcome, Stored, Target,
+};
 use crate::ns::MODERATE;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level,
-    ModuleCommand, Router, Shared, checksum_numbers,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level, Router,
+    SessionId, Shared, checksum_numbers,
 };
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
+use crate::xml::Xml;
 
 const MAM: &str = "urn:xmpp:mam:2";
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
@@ -78,12 +79,6 @@ pub struct Settings {
 pub enum Command {
     /// Replaces the settings. The cluster must have a store.
     Set(Settings),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Archive>(&command)
-    }
 }
 
 /// The settings in force. A shorter retention may be [pending](erasure::pending_retention).
@@ -265,7 +260,7 @@ impl Module for Archive {
             Entity::Room(room) if room_has_archive(router, room) => {
                 &[MAM, EXTENDED, SEARCH, MODERATE[0], MODERATE[1]]
             }
-            Entity::Server(_) | Entity::User(_) | Entity::Room(_) => &[],
+            _ => &[],
         }
     }
 
@@ -278,6 +273,46 @@ impl Module for Archive {
             digest.add(&archives.settings);
         }
     }
+
+    fn message_arriving(
+        cx: &mut Effects<'_>,
+        message: Message<'_>,
+    ) -> Option<Result<MessageId, Outcome>> {
+        settings(cx).is_on.then(|| entry::reserve(cx, message))?
+    }
+
+    fn message_accepted(cx: &mut Effects<'_>, message: Message<'_>, id: MessageId) {
+        entry::keep_received(cx, message, id);
+    }
+
+    fn copy_id(cx: &Effects<'_>, to: SessionId, message: &RoutedStanza, sent: bool) -> Option<Xml> {
+        let (client, (index, offset)) = (cx.session(to)?, cx.position());
+        if sent && let Some(id) = entry::id_of_sent(cx, client.name.entity()?, message) {
+            return Some(id);
+        }
+        let id = issuer(cx, client, message).map(|by| stanza_id(cx.stanza_id(index, offset), by));
+        Some(id.unwrap_or_default())
+    }
+
+    fn storage_limits(router: &Router) -> Option<(u64, Option<u32>)> {
+        let settings = settings(router);
+        Some((settings.daily_bytes.unwrap_or(DAILY_BYTES), settings.days))
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        match fact {
+            Fact::StoresMessages(room) => room_has_archive(router, room),
+            Fact::HasMessages(room) => transfer::collection(router, room).is_some(),
+            _ => false,
+        }
+    }
+
+    fn collections(router: &Router, owners: &mut Owners) {
+        owners.add_users(router, |user| Some(of_user(router, user)?.number));
+        let rooms = router.state(THIS).rooms.iter();
+        owners.numbers.extend(rooms.map(|(_, it)| it.collection));
+    }
 }
 
 /// Answers a request to the archive of a room.
@@ -287,7 +322,7 @@ fn serve_room(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> 
     if retraction.is_none() && stanza.payload()?.1.as_deref() != Some(MAM) {
         return None;
     }
-    let (from, to) = parties(stanza)?;
+    let (from, to) = stanza.parties()?;
     let room = to
         .entity()
         .filter(|room| to.is_bare() && room_has_archive(cx, *room))?;
@@ -316,10 +351,10 @@ fn has_archive(router: &Router, user: BareJid<'_>) -> bool {
     settings(router).is_on && router.account(user).is_some_and(|it| !it.is_temporary())
 }
 
-pub(super) fn room_has_archive(router: &Router, room: BareJid<'_>) -> bool {
+fn room_has_archive(router: &Router, room: BareJid<'_>) -> bool {
     settings(router).is_on
         && router.room_service_at(room.domain()).is_some()
-        && !jitsi::has_rooms_at(router, room.domain())
+        && !router.holds(Fact::Conferences(room.domain()))
 }
 
 fn of_user(router: &Router, user: BareJid<'_>) -> Option<Collection> {
@@ -337,25 +372,9 @@ fn numbered(number: u64) -> Option<Collection> {
     })
 }
 
-/// The sender and the recipient of a stanza.
-fn parties(stanza: &RoutedStanza) -> Option<(Jid, Jid)> {
-    Jid::from_normalized(&stanza.from()?)
-        .ok()
-        .zip(Jid::from_normalized(&stanza.to()?).ok())
-}
-
 /// A JID that a client has written into a request. Nodes may know different versions of Unicode, so only ASCII is folded.
 fn read_jid(text: &str) -> Result<Jid, StanzaCondition> {
     let (bare, resource) = text.split_at(text.find('/').unwrap_or(text.len()));
     Jid::from_normalized(&(bare.to_ascii_lowercase() + resource))
         .map_err(|_| StanzaCondition::JidMalformed)
-}
-
-/// The numbers of the collections of all users and rooms.
-pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
-    let users = router.users_after("");
-    let rooms = router.state(THIS).rooms.iter();
-    users
-        .filter_map(|(user, _)| Some(of_user(router, user)?.number))
-        .chain(rooms.map(|(_, it)| it.collection))
 }

@@ -17,10 +17,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{muc, presence};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Stored, Target};
+use crate::module::{Access, Envelope, Event, Iq, Module, NoCommand, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
 use crate::stanza::Kind;
@@ -259,9 +258,7 @@ fn block(
         cx.claim_for(THIS, user, new.size())?;
     }
     // Unavailable presence must go out while it still may.
-    let level = cx.level();
-    presence::hide_from(cx, user, |jid| new.matches(jid, level));
-    muc::hide_blocked(cx, user, &new);
+    cx.emit(Event::AccessChanged(user, Access::Blocking(&new)));
     cx.change_user(THIS, user, |list| *list = all);
     push(cx, user, "block", jids);
     Ok(Xml::default())
@@ -269,7 +266,7 @@ fn block(
 
 /// Unblocks JIDs, or all of them if none is given.
 fn unblock(cx: &mut Effects<'_>, user: BareJid<'_>, jids: &Blocklist) -> Xml {
-    let (old, level) = (list_of(cx, user), cx.level());
+    let old = list_of(cx, user);
     let left = if jids.0.is_empty() {
         Blocklist::default()
     } else {
@@ -278,8 +275,7 @@ fn unblock(cx: &mut Effects<'_>, user: BareJid<'_>, jids: &Blocklist) -> Xml {
     let unblocked = old.without(&left);
     cx.change_user(THIS, user, |list| *list = left);
     push(cx, user, "unblock", jids);
-    presence::exchange_with(cx, user, |jid| unblocked.matches(jid, level));
-    muc::show_unblocked(cx, user, &unblocked);
+    cx.emit(Event::AccessChanged(user, Access::Unblocked(&unblocked)));
     Xml::default()
 }
 

@@ -13,8 +13,8 @@ use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, SHA512, digest};
 use serde::{Deserialize, Serialize};
 
-use super::{pep, presence};
-use crate::module::{Envelope, Event, Module, NoCommand, Outcome, Stored};
+use super::presence;
+use crate::module::{Envelope, Event, Fact, Module, NoCommand, Outcome, Stored};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Held, Level, Party, Priority, Router,
@@ -152,7 +152,7 @@ impl Module for Capabilities {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let Envelope { sender, stanza, .. } = *envelope;
         match stanza.kind {
-            _ if !envelope.from_client || !pep::is_on(cx) => None,
+            _ if !envelope.from_client || !cx.holds(Fact::UsesCapabilities) => None,
             Kind::Presence => {
                 see_presence(cx, sender, stanza);
                 None
@@ -198,7 +198,7 @@ fn see_presence(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza)
         return None;
     }
     if presence::availability(cx, session).is_none() {
-        pep::send_subscribed_items(cx, session);
+        cx.emit(Event::InitialPresence(session));
     }
     let named = stanza.children().find(|it| it.is("c", ns::CAPABILITIES))?;
     let (node, hash) = (named.value("node")?, named.value("ver")?);
@@ -295,7 +295,7 @@ fn adopt(cx: &mut Effects<'_>, session: SessionId, key: &str, if_unknown: BTreeS
     });
     let added = interests(cx, session) - &old;
     if !added.is_empty() {
-        pep::send_last_items(cx, session, &added);
+        cx.emit(Event::Interested(session, &added));
     }
 }
 

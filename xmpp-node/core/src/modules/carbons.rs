@@ -18,12 +18,11 @@
 //! Copies and chat states are dropped if half of a client's queue is full. Otherwise they would pile up for a sleeping phone, and
 //! messages for the user would be refused.
 
-use super::archive;
 use crate::jid::Jid;
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
-use crate::router::{Effects, Level, Router, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::router::{Effects, Level, Router, SessionId, first};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::{Xml, element};
 
 #[derive(Clone, Copy)]
@@ -130,25 +129,12 @@ fn copy(
         return;
     }
     // The present position in the log belongs to the message itself.
-    let archived = (direction == "sent")
-        .then(|| archive::id_of_sent(cx, user, message))
-        .flatten();
+    let id = first!(cx, M => M::copy_id(cx, others[0], message, direction == "sent"));
     let (index, offset) = cx.reserve(1);
-    let by = cx
-        .session(others[0])
-        .and_then(|client| archive::issuer(cx, client, message));
-    let id = archived.or_else(|| {
-        Some(
-            element("stanza-id")
-                .ns(ns::STANZA_ID)
-                .attr("id", cx.stanza_id(index, offset))
-                .attr("by", by?)
-                .empty(),
-        )
-    });
+    let id = id.unwrap_or_else(|| stanza_id(cx.stanza_id(index, offset), user));
     let forwarded = element("forwarded")
         .ns(ns::FORWARD)
-        .child(message.forwarded(&id.unwrap_or_default()));
+        .child(message.forwarded(&id));
     let payload = element(direction).ns(ns::CARBONS).child(forwarded);
     let kind = message.stanza_type();
     for other in others {

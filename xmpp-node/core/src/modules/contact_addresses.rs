@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::data_form::{DataForm, Field};
-use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router, checksum};
+use crate::module::{Entity, Info, Module, Stored};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum};
 
 /// The registered purposes of addresses.
 pub const PURPOSES: [&str; 7] = [
@@ -27,12 +27,6 @@ pub struct Addresses(pub BTreeMap<String, Vec<String>>);
 pub enum Command {
     /// Replaces the addresses of the purposes that it names. An empty list removes them.
     Set(Addresses),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<ContactAddresses>(&command)
-    }
 }
 
 /// The addresses in force.
@@ -74,16 +68,18 @@ impl Module for ContactAddresses {
         Ok(())
     }
 
-    fn server_info(Addresses(all): &Addresses) -> Option<DataForm> {
+    fn digest_configuration(addresses: &Addresses, digest: &mut Digest) {
+        addresses.0.iter().for_each(|it| digest.add(&it));
+    }
+
+    fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
+        let Addresses(all) = router.state(THIS);
         let field = |(purpose, uris)| {
             Field::new(format!("{purpose}-addresses"), "list-multi", "").values(uris)
         };
-        (!all.is_empty()).then(|| {
-            DataForm::result("http://jabber.org/network/serverinfo").with(all.iter().map(field))
-        })
-    }
-
-    fn digest_configuration(addresses: &Addresses, digest: &mut Digest) {
-        addresses.0.iter().for_each(|it| digest.add(&it));
+        if matches!(entity, Entity::Server(_)) && !all.is_empty() {
+            let form = DataForm::result("http://jabber.org/network/serverinfo");
+            info.forms.push(form.with(all.iter().map(field)));
+        }
     }
 }

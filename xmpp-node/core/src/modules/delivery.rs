@@ -26,7 +26,7 @@
 //! | a `headline`, a presence, a result, an error | is discarded |
 
 use super::offline::{self, Policy};
-use super::{archive, carbons, presence, push};
+use super::{carbons, presence};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
@@ -55,16 +55,12 @@ impl Module for Delivery {
         user: BareJid<'_>,
     ) -> Option<Outcome> {
         let stanza = envelope.stanza;
-        let outcome = match stanza.kind {
-            Kind::Message => archive::receive(cx, user, stanza, |cx, stanza| {
-                route(cx, envelope.sender, stanza, to, user).unwrap_or(Outcome::Error(UNAVAILABLE))
-            }),
-            Kind::Presence | Kind::Iq => return route(cx, envelope.sender, stanza, to, user),
-        };
-        if matches!(outcome, Outcome::Queued) {
-            push::notify(cx, user, stanza);
+        if stanza.kind != Kind::Message {
+            return route(cx, envelope.sender, stanza, to, user);
         }
-        Some(outcome)
+        Some(cx.deliver_message(user, stanza, |cx, stanza| {
+            route(cx, envelope.sender, stanza, to, user).unwrap_or(Outcome::Error(UNAVAILABLE))
+        }))
     }
 
     /// Older clients establish a session (RFC 3921, 3), which has no effect.

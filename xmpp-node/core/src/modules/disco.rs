@@ -4,7 +4,8 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
-use crate::module::{Entity, Iq, Module, NoCommand, Outcome, Target};
+use crate::data_form::DataForm;
+use crate::module::{Entity, Info, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::xml::{Element, Xml, element};
@@ -54,11 +55,11 @@ impl Module for Discovery {
             (Target::Server, ..) => {
                 // A request to a bridge without a session could only be answered by an error.
                 let bridges = cx.bridges().filter(|(_, it)| it.session.is_some());
-                let upload = super::upload::listed(cx, iq.domain);
+                let added = cx.describe(Entity::Server(iq.domain)).items;
                 let services = cx
                     .services()
                     .filter(|it| !super::erasure::is_suspended(cx, it));
-                let services = services.chain(upload.as_deref());
+                let services = services.chain(added.iter().map(String::as_str));
                 let components = services.chain(bridges.map(|(domain, _)| domain));
                 query.children(
                     components
@@ -73,20 +74,13 @@ impl Module for Discovery {
                 } else {
                     "registered"
                 };
-                let identity = element("identity")
-                    .attr("category", "account")
-                    .attr("type", kind);
                 // Clients trust a stanza id only if the JID that gave it announces them (XEP-0359).
                 let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
                 query.children([
-                    identity.empty(),
-                    super::pep::identity(cx, user),
-                    features(
-                        [ns::DISCO_INFO]
-                            .into_iter()
-                            .chain(ids)
-                            .chain(cx.features(Entity::User(user))),
-                    ),
+                    identity("account", kind, None),
+                    identities(&cx.describe(Entity::User(user))),
+                    features([ns::DISCO_INFO].into_iter().chain(ids)),
+                    features(cx.features(Entity::User(user))),
                 ])
             }
             (Target::Own(_), ..) => query.empty(),
@@ -99,16 +93,18 @@ impl Router {
     /// The verification string for a domain's answer in service discovery (XEP-0115, 5.1).
     #[must_use]
     pub fn capabilities(&self, domain: &str) -> String {
-        let mut components = self.components(domain);
-        components.sort();
-        let components = components
-            .iter()
-            .flat_map(|(kind, jid)| ["component/", kind, "//", jid, "<"]);
-        let mut forms: Vec<String> = self.server_info().map(|it| it.verification()).collect();
+        let mut info = self.describe(Entity::Server(domain));
+        info.identities.push(("server", "im", Some(NAME.into())));
+        info.identities.sort();
+        let identities = info.identities.iter().flat_map(|(category, kind, name)| {
+            let name = name.as_deref().unwrap_or_default();
+            [*category, "/", kind, "//", name, "<"]
+        });
+        let mut forms: Vec<String> = info.forms.iter().map(DataForm::verification).collect();
         forms.sort();
         let text = format!(
-            "{}server/im//{NAME}<{}<{}",
-            components.collect::<String>(),
+            "{}{}<{}",
+            identities.collect::<String>(),
             announced(self, domain).join("<"),
             forms.concat()
         );
@@ -124,25 +120,24 @@ pub(super) fn features<'a>(names: impl IntoIterator<Item = &'a str>) -> Xml {
         .collect()
 }
 
+pub(super) fn identity(category: &str, kind: &str, name: Option<&str>) -> Xml {
+    let start = element("identity").attr("category", category);
+    start.attr("type", kind).attr_if("name", name).empty()
+}
+
+fn identities(info: &Info) -> Xml {
+    let all = info.identities.iter();
+    all.map(|(category, kind, name)| identity(category, kind, name.as_deref()))
+        .collect()
+}
+
 fn describe_server(router: &Router, domain: &str, query: Element<'_>) -> Xml {
-    let components = router.components(domain).into_iter();
-    let components = components.map(|(kind, jid)| {
-        element("identity")
-            .attr("category", "component")
-            .attr("type", kind)
-            .attr("name", jid)
-            .empty()
-    });
-    let identity = element("identity")
-        .attr("category", "server")
-        .attr("type", "im")
-        .attr("name", NAME);
-    let forms = router.server_info().map(|form| form.xml()).collect();
+    let info = router.describe(Entity::Server(domain));
     query.children([
-        identity.empty(),
-        components.collect(),
+        identity("server", "im", Some(NAME)),
+        identities(&info),
         features(announced(router, domain)),
-        forms,
+        info.forms.iter().map(DataForm::xml).collect(),
     ])
 }
 

@@ -24,7 +24,7 @@ use super::store::Content;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Module, Outcome, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, first};
 
 /// The maximum number of targets that one tick erases.
 const AT_ONCE: usize = 16;
@@ -87,12 +87,6 @@ pub enum Command {
     Erase(Target),
 }
 
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Erasure>(&command)
-    }
-}
-
 /// The pending erasures.
 #[must_use]
 pub fn schedule(router: &Router) -> &Schedule {
@@ -106,8 +100,8 @@ pub fn is_suspended(router: &Router, domain: &str) -> bool {
     if schedule.count() == 0 {
         return false;
     }
-    match router.room_service_at(domain) {
-        Some(service) => schedule.room_services().any(|it| it == service.domain),
+    match first!(router, M => M::service_of(router, domain)) {
+        Some(service) => schedule.services().any(|it| it == service),
         None => schedule.get(&Target::Domain(domain.to_owned())).is_some(),
     }
 }
@@ -245,10 +239,10 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
             let account = user.entity().and_then(|it| router.account(it));
             user.is_bare() && account.is_some_and(|it| !it.is_temporary())
         }
-        Target::RoomService(_) if schedule(router).room_services().count() >= SERVICES => {
+        Target::RoomService(_) if schedule(router).services().count() >= SERVICES => {
             return Err(ConfigureError::Full);
         }
-        Target::RoomService(domain) => router.room_services().any(|it| it.domain == *domain),
+        Target::RoomService(domain) => router.services().any(|it| it == domain),
         Target::Domain(name) if name != router.domain() && router.is_local(name) => {
             let mut users = router.users_at(name).filter(|(_, it)| !it.is_temporary());
             return users.try_fold(0, |latest: u64, (local, _)| {

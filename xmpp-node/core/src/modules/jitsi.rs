@@ -42,12 +42,12 @@ pub use self::overview::{Brewer, Member, Overview, brewers, conferences, site};
 use self::site::Service;
 pub use self::site::{Command, Features, Site};
 use self::state::{Conference, Conferences, Participant};
-use super::disco::features;
+use super::disco::{features, identity};
 use super::muc::{self, Occupant, Role};
 use crate::data_form::Field;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Event, Module, Outcome, OwnPresence};
+use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, OwnPresence};
 use crate::ns;
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, Shared};
 use crate::stanza::{Kind, RoutedStanza};
@@ -80,10 +80,7 @@ impl Module for Jitsi {
                 .or_else(|| proxy::guard(cx, site, stanza));
         };
         let site = site.clone();
-        let (from, to) = (
-            Jid::from_normalized(&stanza.from()?).ok()?,
-            Jid::from_normalized(&stanza.to()?).ok()?,
-        );
+        let (from, to) = stanza.parties()?;
         if !cx
             .room_service_at(&site.conferences)
             .is_some_and(|it| it.admits(&from))
@@ -117,15 +114,7 @@ impl Module for Jitsi {
             Event::Unavailable(session, None) => breakout::forget(cx, session),
             Event::Room(room, event) => rooms::follow(cx, &site.clone(), room, event),
             Event::Tick => breakout::tick(cx, &site.clone()),
-            Event::Authorized(..)
-            | Event::Unavailable(..)
-            | Event::Bound(_)
-            | Event::DomainChanged(_)
-            | Event::Erasure(..)
-            | Event::Answered(..)
-            | Event::Deliverable(_)
-            | Event::PasswordChanged(_)
-            | Event::BridgeGone(_) => {}
+            _ => {}
         }
     }
 
@@ -142,15 +131,6 @@ impl Module for Jitsi {
             .site
             .as_ref()
             .is_some_and(|site| site.below(domain).is_some_and(Service::is_component))
-    }
-
-    fn components(state: &Conferences, domain: &str) -> Vec<(&'static str, String)> {
-        state
-            .site
-            .as_ref()
-            .filter(|site| site.domain == domain)
-            .map(|site| site.identities())
-            .unwrap_or_default()
     }
 
     fn deadline(state: &Conferences) -> Option<u64> {
@@ -175,12 +155,19 @@ impl Module for Jitsi {
     fn digest_configuration(state: &Conferences, digest: &mut Digest) {
         state.site.iter().for_each(|site| digest.add(site));
     }
-}
 
-/// Whether the rooms at a domain are those of Jitsi.
-pub(super) fn has_rooms_at(router: &Router, domain: &str) -> bool {
-    site(router)
-        .is_some_and(|site| site.breweries == domain || site.service_at(router, domain).is_some())
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!((fact, site(router)), (Fact::Conferences(domain), Some(site))
+            if site.breweries == domain || site.service_at(router, domain).is_some())
+    }
+
+    fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
+        if let Some(site) = site(router).filter(|it| entity == Entity::Server(&it.domain)) {
+            let component = |(kind, jid)| ("component", kind, Some(jid));
+            info.identities.extend(site.identities().map(component));
+        }
+    }
 }
 
 /// A stanza to one of Jitsi's services.
@@ -282,12 +269,9 @@ fn describe(stanza: &RoutedStanza, service: Service) -> Option<Outcome> {
     if !is_discovery || !is_ours {
         return is_ours.then_some(Outcome::Error(REFUSED));
     }
-    let identity = element("identity")
-        .attr("category", "component")
-        .attr("type", service.identity()?);
     let rename = (service == Service::Breakout).then_some(breakout::RENAME);
     let content = [
-        identity.empty(),
+        identity("component", service.identity()?, None),
         features([ns::DISCO_INFO].into_iter().chain(rename)),
     ];
     Some(Outcome::Result(

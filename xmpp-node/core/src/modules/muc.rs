@@ -85,7 +85,7 @@ pub(super) mod transfer;
 use std::borrow::Cow;
 
 pub(super) use self::admin::{CHANGES, change_affiliation};
-pub(super) use self::blocking::{hide_blocked, show_unblocked};
+use self::blocking::{hide_blocked, show_unblocked};
 pub(crate) use self::broadcast::occupant_id;
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
@@ -107,7 +107,7 @@ pub use self::settings::RoomSettings;
 use self::state::Rooms;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Event, Module, Outcome};
+use crate::module::{Access, Envelope, Event, Module, Outcome};
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId, Tally};
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -172,14 +172,9 @@ impl Module for Muc {
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
             Event::Erasure(target, step) => suspension::take_step(cx, target, step),
             Event::Room(room, RoomEvent::Ended) => suspension::forget_room(cx, room),
-            Event::Bound(_)
-            | Event::DomainChanged(_)
-            | Event::Deliverable(_)
-            | Event::PasswordChanged(_)
-            | Event::Authorized(..)
-            | Event::Room(..)
-            | Event::Answered(..)
-            | Event::Tick => {}
+            Event::AccessAnnounced(user, Access::Blocking(jids)) => hide_blocked(cx, user, jids),
+            Event::AccessAnnounced(user, Access::Unblocked(jids)) => show_unblocked(cx, user, jids),
+            _ => {}
         }
     }
 
@@ -252,6 +247,10 @@ impl Module for Muc {
                 digest.add(&service.policy);
             }
         }
+    }
+
+    fn service_of<'a>(router: &'a Router, domain: &str) -> Option<&'a str> {
+        Some(&router.room_service_at(domain)?.domain)
     }
 }
 

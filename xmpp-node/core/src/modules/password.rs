@@ -13,9 +13,7 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Entity, Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
-use crate::router::{
-    ConfigureError, Digest, Effects, Level, ModuleCommand, Router, SessionId, checksum_numbers,
-};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -44,12 +42,6 @@ pub enum Command {
         /// The salts and keys of SCRAM, sealed.
         sealed: Vec<u8>,
     },
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Password>(&command)
-    }
 }
 
 /// Whether it is switched on.
@@ -181,7 +173,7 @@ impl Module for Password {
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
             Entity::Server(_) if is_on(router) => &[ns::REGISTER],
-            Entity::Server(_) | Entity::User(_) | Entity::Room(_) => &[],
+            _ => &[],
         }
     }
 

@@ -14,7 +14,7 @@
 //! | `subscriptions` | explicit subscriptions, and affiliations |
 //! | `notifications` | events, and last items |
 //! | `discovery` | what a bare JID says of itself |
-//! | `bookmarks` | one list behind XEP-0402, XEP-0411 and private storage |
+//! | `bookmarks`, `private_storage` | one list behind XEP-0402, XEP-0411 and private storage |
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
@@ -28,6 +28,7 @@ mod directory;
 mod discovery;
 mod nodes;
 mod notifications;
+pub(super) mod private_storage;
 mod publishing;
 mod reading;
 mod refusal;
@@ -39,19 +40,18 @@ mod vcard;
 use serde::{Deserialize, Serialize};
 
 use self::directory::{Directory, Node};
-pub(super) use self::discovery::identity;
-pub(super) use self::notifications::{send_last_items, send_subscribed_items, show_to_contact};
+use self::notifications::{send_last_items, send_subscribed_items, show_to_contact};
 use self::refusal::Refusal;
-pub(super) use self::rooms::{ask_occupant, ask_room, hash_field};
-pub(super) use self::vcard::VCARD;
-use super::store::{self, Change, Content};
+use self::vcard::VCARD;
+use super::private_xml;
+use super::store::{self, Change, Content, Owners};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
-use crate::ns;
-use crate::router::{
-    ChecksummedMap, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shared,
+use crate::module::{
+    Access, Entity, Envelope, Event, Fact, Info, Iq, Module, Outcome, RoomIq, Stored, Target,
 };
+use crate::ns;
+use crate::router::{ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, Shared};
 use crate::stanza::Kind;
 use crate::tag::Child;
 use crate::xml::Xml;
@@ -71,12 +71,6 @@ const THIS: Pep = Pep(());
 pub enum Command {
     /// Switches it on or off.
     Enable(bool),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Pep>(&command)
-    }
 }
 
 /// What belongs to no single user.
@@ -103,15 +97,6 @@ impl Stored for State {
 #[must_use]
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
-}
-
-/// The numbers of the collections of all users and rooms.
-pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
-    let users = router.users_after("");
-    let rooms = router.state(THIS).rooms.iter();
-    users
-        .filter_map(|(user, _)| Some(router.user_state(THIS, user)?.collection()?.number))
-        .chain(rooms.map(|(_, it)| it.collection.number))
 }
 
 impl Module for Pep {
@@ -146,6 +131,10 @@ impl Module for Pep {
         let (Target::Own(owner) | Target::Other(owner)) = iq.target else {
             return None;
         };
+        let private = private_xml::serve(cx, iq, private_storage::overlay, private_storage::put);
+        if private.is_some() {
+            return private;
+        }
         let (kind, name, namespace) = Some(iq.request).filter(|_| is_on(cx))?;
         let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;
         let payload = iq.stanza.children().next()?;
@@ -168,12 +157,17 @@ impl Module for Pep {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if let Event::Answered(lookup, answer) = event
-            && lookup.query.collection.content == Content::Items
-        {
-            reading::resume(cx, lookup, answer);
-        } else if let Event::Room(room, event) = event {
-            rooms::follow(cx, room, event);
+        match event {
+            Event::Answered(lookup, answer)
+                if lookup.query.collection.content == Content::Items =>
+            {
+                reading::resume(cx, lookup, answer);
+            }
+            Event::Room(room, event) => rooms::follow(cx, room, event),
+            Event::InitialPresence(session) => send_subscribed_items(cx, session),
+            Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
+            Event::AccessAnnounced(user, Access::Granted(to)) => show_to_contact(cx, user, to),
+            _ => {}
         }
     }
 
@@ -202,7 +196,7 @@ impl Module for Pep {
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
             _ if !is_on(router) => &[],
-            Entity::Room(_) => &[VCARD],
+            Entity::Room(_) | Entity::RoomService => &[VCARD],
             Entity::User(user) if router.is_anonymous(user) => &[],
             Entity::User(_) => discovery::FEATURES,
             // The domain has no nodes, but some clients ask it what the nodes of its users can do.
@@ -218,6 +212,38 @@ impl Module for Pep {
     fn digest_configuration(state: &State, digest: &mut Digest) {
         if state.is_on {
             digest.add(&PUBSUB);
+        }
+    }
+
+    fn collections(router: &Router, owners: &mut Owners) {
+        owners.add_users(router, |it| {
+            Some(directory(router, it).collection()?.number)
+        });
+        let cards = router.state(THIS).rooms.values();
+        owners.numbers.extend(cards.map(|it| it.collection.number));
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::UsesCapabilities) && is_on(router)
+    }
+
+    fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
+        match entity {
+            Entity::User(user) if is_on(router) && !router.is_anonymous(user) => {
+                info.identities.push(("pubsub", "pep", None));
+            }
+            Entity::Room(room) => info.fields.extend(rooms::hash_field(router, room)),
+            _ => {}
+        }
+    }
+
+    fn room_iq(cx: &mut Effects<'_>, iq: RoomIq<'_>) -> Option<Result<Outcome, StanzaCondition>> {
+        match iq.room {
+            _ if !is_on(cx) || !matches!(&*iq.stanza.stanza_type()?, "get" | "set") => None,
+            Some(room) => (iq.stanza.payload()?.1? == VCARD)
+                .then(|| room.map(|(room, is_owner)| rooms::ask_room(cx, iq, room, is_owner))),
+            None => rooms::ask_occupant(cx, iq).map(Ok),
         }
     }
 }

@@ -22,7 +22,7 @@ use self::state::State;
 use super::{blocking, roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Event, Module, NoCommand, Outcome};
+use crate::module::{Access, Envelope, Event, Fact, Module, NoCommand, Outcome};
 use crate::router::{Effects, Level, Priority, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
@@ -73,18 +73,13 @@ impl Module for Presence {
             return None;
         }
         let from = Jid::from_normalized(&stanza.from()?).ok()?;
+        let reply = |kind, to| presence_of(kind, user.as_str(), to);
         if !roster::is_subscribed(cx, from.bare_str(), user) {
-            cx.send(
-                sender,
-                presence_of("unsubscribed", user.as_str(), from.bare_str()),
-            );
+            cx.send(sender, reply("unsubscribed", from.bare_str()));
         } else if is_available(cx, user) {
             send_all(cx, user, (sender, &from), None);
         } else {
-            cx.send(
-                sender,
-                presence_of("unavailable", user.as_str(), from.as_str()),
-            );
+            cx.send(sender, reply("unavailable", from.as_str()));
         }
         Some(Outcome::Handled)
     }
@@ -94,7 +89,21 @@ impl Module for Presence {
             && let Some(client) = cx.jid_of(session)
         {
             end(cx, (session, &client), farewell);
+        } else if let Event::AccessChanged(user, access) = event {
+            let level = cx.level();
+            match access {
+                Access::Granted(contact) => show(cx, user, contact),
+                Access::Revoked(contact) => hide(cx, user, contact),
+                Access::Blocking(list) => hide_from(cx, user, |jid| list.matches(jid, level)),
+                Access::Unblocked(list) => exchange_with(cx, user, |jid| list.matches(jid, level)),
+            }
+            cx.emit(Event::AccessAnnounced(user, access));
         }
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Available(session) if availability(router, session).is_some())
     }
 }
 
@@ -132,10 +141,7 @@ pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     }
     match cx.local_user(to).filter(|it| it.as_str() == to) {
         Some(user) => {
-            for session in resources(cx, user)
-                .map(|(session, _)| session)
-                .collect::<Vec<_>>()
-            {
+            for (session, _) in resources(cx, user).collect::<Vec<_>>() {
                 cx.send(session, stanza.clone());
             }
         }
@@ -163,7 +169,7 @@ pub(super) fn renew(
 }
 
 /// Sends the presence of a user to a contact that may see it from now on.
-pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
+fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
     for (session, client) in clients(cx, user) {
         if let Some(presence) = stored(cx, (session, &client), contact) {
             send_to(cx, contact, &presence);
@@ -172,18 +178,15 @@ pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
 }
 
 /// Sends unavailable presence to a contact that may not see the user any more.
-pub(super) fn hide(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
+fn hide(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
     for (_, client) in clients(cx, user) {
-        send_to(
-            cx,
-            contact,
-            &presence_of("unavailable", client.as_str(), contact),
-        );
+        let presence = presence_of("unavailable", client.as_str(), contact);
+        send_to(cx, contact, &presence);
     }
 }
 
 /// Shows a user as unavailable to these JIDs, as far as they have seen the user.
-pub(super) fn hide_from(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) -> bool) {
+fn hide_from(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) -> bool) {
     for contact in roster::contacts(cx, user, |jid, it| it.from && chosen(jid)) {
         hide(cx, user, &contact);
     }
@@ -199,11 +202,7 @@ pub(super) fn hide_from(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn
 }
 
 /// Shows a user and these JIDs to each other, as far as they are subscribed.
-pub(super) fn exchange_with(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    chosen: impl Fn(&str) -> bool,
-) {
+fn exchange_with(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) -> bool) {
     for contact in roster::contacts(cx, user, |jid, it| it.from && chosen(jid)) {
         show(cx, user, &contact);
     }
@@ -211,10 +210,8 @@ pub(super) fn exchange_with(
         for (session, client) in clients(cx, user) {
             if is_offline(cx, &contact) {
                 // A contact that has gone meanwhile still seems to be there.
-                cx.send(
-                    session,
-                    presence_of("unavailable", &contact, client.as_str()),
-                );
+                let gone = presence_of("unavailable", &contact, client.as_str());
+                cx.send(session, gone);
             } else {
                 probe(cx, &contact, (session, &client));
             }

@@ -16,14 +16,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::notifications::{notify, notify_occupants};
 use self::registration::Registration;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
+use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
 use crate::router::{
-    ChecksummedMap, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shared,
-    checksum_numbers,
+    ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, Shared, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
@@ -45,12 +43,6 @@ const THIS: Push = Push(());
 pub enum Command {
     /// Switches it on or off. Registrations stay.
     Enable(bool),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Push>(&command)
-    }
 }
 
 /// Whether it is switched on.
@@ -186,7 +178,7 @@ impl Module for Push {
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
             Entity::User(user) if is_offered(router, user) => &[PUSH],
-            Entity::Server(_) | Entity::User(_) | Entity::Room(_) => &[],
+            _ => &[],
         }
     }
 
@@ -197,6 +189,13 @@ impl Module for Push {
     fn digest_configuration(index: &Index, digest: &mut Digest) {
         if index.is_on {
             digest.add(&PUSH);
+        }
+    }
+
+    fn message_delivered(cx: &mut Effects<'_>, Message { to, author, stanza }: Message<'_>) {
+        match author {
+            Some((nick, _)) => notifications::notify_occupants(cx, to, nick, stanza),
+            None => notifications::notify(cx, to, stanza),
         }
     }
 }

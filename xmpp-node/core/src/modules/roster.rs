@@ -23,11 +23,10 @@ pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 pub(super) use self::subscriptions::pending_requests;
 pub(super) use self::transfer::{export, import};
-pub(super) use self::versions::push_shared;
-use super::{pep, presence, shared_roster};
+use super::shared_roster;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Access, Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router};
 use crate::user_list::LIST_BYTES;
@@ -50,10 +49,8 @@ impl Module for Rosters {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let what = Subscription::of(envelope.stanza)
             .filter(|_| envelope.from_client && !envelope.to_service)?;
-        let (client, to) = (
-            cx.jid_of(envelope.sender)?,
-            Jid::from_normalized(&envelope.stanza.to()?).ok()?,
-        );
+        let client = cx.jid_of(envelope.sender)?;
+        let to = Jid::from_normalized(&envelope.stanza.to()?).ok()?;
         let sent = subscriptions::send(cx, client.entity()?, &to, what, envelope.stanza);
         Some(sent.map_or_else(Outcome::Error, |()| Outcome::Handled))
     }
@@ -94,6 +91,22 @@ impl Module for Rosters {
             subscriptions::cancel(cx, user, jid, contact);
         }
     }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Regrouped(one, other, changes_access) = event {
+            let both = [(one, other.as_str()), (other, one.as_str())];
+            for (user, contact) in both {
+                versions::push_shared(cx, user, contact);
+            }
+            for (user, contact) in both.into_iter().filter(|_| changes_access) {
+                let access = match is_subscribed(cx, contact, user) {
+                    true => Access::Granted(contact),
+                    false => Access::Revoked(contact),
+                };
+                cx.emit(Event::AccessChanged(user, access));
+            }
+        }
+    }
 }
 
 /// Takes a removed user out of the groups of all rosters, which can open PEP nodes, and withdraws pre-approvals of its subscription.
@@ -123,16 +136,6 @@ pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -
     stored.is_some_and(|it| it.from) || shared_roster::are_colleagues(router, user, contact)
 }
 
-/// Shows or hides the presence of a user after another one has become its colleague, or has ceased to be one.
-pub(super) fn reveal(cx: &mut Effects<'_>, user: BareJid<'_>, to: BareJid<'_>) {
-    if is_subscribed(cx, to.as_str(), user) {
-        presence::show(cx, user, to.as_str());
-        pep::show_to_contact(cx, user, to.as_str());
-    } else {
-        presence::hide(cx, user, to.as_str());
-    }
-}
-
 /// Whether a bare JID is in the roster of a user.
 pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> bool {
     router
@@ -153,10 +156,7 @@ pub(super) fn contacts(
     user: BareJid<'_>,
     chosen: impl Fn(&str, &Contact) -> bool,
 ) -> Vec<String> {
-    let all = router
-        .user_state(THIS, user)
-        .into_iter()
-        .flat_map(|it| it.iter());
+    let all = stored(router, user);
     let colleagues = shared_roster::colleagues(router, user);
     let mutual = Contact {
         listed: true,
@@ -219,4 +219,12 @@ fn check_space(cx: &Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), Sta
         Some(_) => cx.claim_for(THIS, user, 1),
         None => Ok(()),
     }
+}
+
+fn stored<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+) -> impl Iterator<Item = (&'a String, &'a Contact)> {
+    let roster = router.user_state(THIS, user);
+    roster.into_iter().flat_map(|it| it.iter())
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{accounts, roster};
+use super::accounts;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Module, Stored};
+use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ChecksummedMap, ConfigureError, Effects, Level, ModuleCommand, Position, Router, Shared,
-    checksum, checksum_numbers,
+    ChecksummedMap, ConfigureError, Effects, Level, Position, Router, Shared, checksum,
+    checksum_numbers,
 };
 use crate::user_list::{OVERHEAD, TEXT_BYTES};
 
@@ -41,12 +41,6 @@ pub struct Membership {
 pub enum Command {
     /// Replaces the name and the groups of the user with this bare JID, wholly or not at all.
     Set(Jid, Membership),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<SharedRoster>(&command)
-    }
 }
 
 impl Membership {
@@ -176,7 +170,7 @@ impl Module for SharedRoster {
             .collect();
         regroup(cx, user, &old.0, &Membership::default());
         for colleague in former.iter().filter_map(|it| BareJid::of(it)) {
-            roster::push_shared(cx, colleague, user.as_str());
+            cx.emit(Event::Regrouped(user, colleague, false));
         }
     }
 }
@@ -232,15 +226,8 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
     let position = cx.reserve(1);
     cx.change_user(THIS, user, |it| it.0 = Some((new, position).into()));
     for (jid, is_new_or_gone) in changed {
-        let Some(colleague) = BareJid::of(&jid) else {
-            continue;
-        };
-        for (one, other) in [(user, colleague), (colleague, user)] {
-            roster::push_shared(cx, one, other.as_str());
-        }
-        if is_new_or_gone {
-            roster::reveal(cx, user, colleague);
-            roster::reveal(cx, colleague, user);
+        if let Some(colleague) = BareJid::of(&jid) {
+            cx.emit(Event::Regrouped(user, colleague, is_new_or_gone));
         }
     }
     Ok(())

@@ -10,12 +10,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::disk::{Disk, disk_report, needs_disk_reports};
-use super::archive;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Module, Stored};
 use crate::router::{
-    ConfigureError, Effects, Leases, Level, Party, Position, Router, Shared, Tally,
+    ConfigureError, Effects, Leases, Level, Party, Position, Router, Shared, Tally, first,
 };
 
 /// In milliseconds.
@@ -107,9 +106,7 @@ pub(crate) fn today(router: &Router, now: u64) -> Option<&DailyRows> {
 }
 
 fn daily_quota(router: &Router) -> u64 {
-    archive::settings(router)
-        .daily_bytes
-        .unwrap_or(archive::DAILY_BYTES)
+    first!(router, M => M::storage_limits(router)).map_or(u64::MAX, |(bytes, _)| bytes)
 }
 
 /// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota. Bridges and administrators have no quota.
@@ -169,10 +166,8 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
 
 /// What is left today of the bytes that were held on the day of the last row.
 fn aging(cx: &Effects<'_>) -> impl Fn(u64) -> u64 + use<> {
-    let retention = archive::settings(cx)
-        .days
-        .map_or(MAX_DAYS, u64::from)
-        .clamp(1, MAX_DAYS);
+    let days = first!(cx, M => M::storage_limits(cx)).and_then(|(_, days)| days);
+    let retention = days.map_or(MAX_DAYS, u64::from).clamp(1, MAX_DAYS);
     let passed = (cx.now() / DAY).saturating_sub(cx.usage().rows.day);
     move |bytes| bytes.saturating_mul(retention.saturating_sub(passed)) / retention
 }

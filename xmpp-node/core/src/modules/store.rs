@@ -29,8 +29,7 @@ pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
 pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    Budget, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, SessionId,
-    checksum_numbers,
+    Budget, ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -84,12 +83,6 @@ pub enum Command {
     TrimFor(u128, u64),
     /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has dropped more.
     Switch(Vec<u8>, Vec<u8>, u64),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Store>(&command)
-    }
 }
 
 /// A request of a client that waits for rows.

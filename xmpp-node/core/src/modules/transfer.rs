@@ -14,16 +14,17 @@ pub use self::part::Part;
 pub use super::archive::transfer::Message;
 pub use super::muc::transfer::RoomData;
 use super::muc::{self, RoomEvent};
+use super::pep::private_storage;
 pub use super::pep::transfer::{PepNode, Text};
 pub use super::roster::items::Contact;
 use super::shared_roster::Membership;
 use super::store::Collection;
-use super::{accounts, archive, blocking, offline, pep, private_xml, roster, shared_roster};
+use super::{accounts, archive, blocking, offline, pep, roster, shared_roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, ModuleCommand,
-    Router, Shared, checksum,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router, Shared,
+    checksum,
 };
 use crate::scram::Hash;
 use crate::stanza::{Kind, RoutedStanza};
@@ -57,12 +58,6 @@ pub struct NewUser {
     pub is_disabled: bool,
     /// The maximum number of users.
     pub most: u32,
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Transfer>(&command)
-    }
 }
 
 /// What an archive has of imports. A message after `latest` is new to it; for any other, a store must be asked.
@@ -135,6 +130,7 @@ impl Module for Transfer {
                     client.entity().into_iter().for_each(|user| touch(cx, user));
                 }
             }
+            Event::Provisioned(user) => set_untouched(cx, user),
             Event::PasswordChanged(user) => touch(cx, user),
             Event::Room(room, RoomEvent::Ended) if cx.state(THIS).0.contains_key(room.as_str()) => {
                 cx.change_state(THIS, |it| it.0.to_mut().remove(room.as_str()));
@@ -237,7 +233,7 @@ pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
                         .collect(),
                 ),
             ];
-            let private = private_xml::export(router, owner)
+            let private = private_storage::export(router, owner)
                 .into_iter()
                 .map(Part::Private);
             let preferences =
@@ -249,7 +245,8 @@ pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
                 .collect()
         }
     };
-    parts.extend(pep::transfer::export(router, owner));
+    let published = pep::transfer::export(router, owner, Part::Vcard, Part::Node);
+    parts.extend(published);
     // Pages are counted from the start, so what a log-in takes away comes last.
     parts.extend(waiting);
     Some(parts)
@@ -263,7 +260,7 @@ fn had_waiting(router: &Router, user: BareJid<'_>, message: &Message) -> bool {
         .is_some_and(|it| it.waiting.contains_key(&sum))
 }
 
-pub(super) fn set_untouched(cx: &mut Effects<'_>, user: BareJid<'_>) {
+fn set_untouched(cx: &mut Effects<'_>, user: BareJid<'_>) {
     cx.change_user(THIS, user, |it| it.is_untouched = true);
 }
 
@@ -308,7 +305,7 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
         Part::Contacts(contacts) => roster::import(cx, user, contacts, replaces),
         Part::Blocked(jids) => blocking::import(cx, user, jids).map_err(full),
         Part::Private(ref text) => {
-            private_xml::import(cx, user, element(text)?, replaces).map_err(full)
+            private_storage::import(cx, user, element(text)?, replaces).map_err(full)
         }
         Part::Vcard(ref text) if pep::is_on(cx) => {
             pep::transfer::import_vcard(cx, user, &element(text)?, replaces)

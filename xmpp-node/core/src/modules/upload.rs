@@ -19,18 +19,15 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::deletion::delete;
 pub use self::deletion::is_owner;
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
-pub(super) use self::service::listed;
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
 pub(crate) use self::usage::bytes_of;
 use self::usage::{DAY, Day, Usage};
 pub use self::usage::{Deletion, erased_bytes};
 use super::erasure::{self, Step, Target};
-use super::store::{self, Content, Data};
+use super::store::{self, Content, Data, Owners};
 use crate::jid::BareJid;
-use crate::module::{Envelope, Event, Module, Outcome, Stored};
-use crate::router::{
-    ConfigureError, Digest, Effects, Level, ModuleCommand, Router, checksum_numbers,
-};
+use crate::module::{Entity, Envelope, Event, Info, Module, Outcome, Stored};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum_numbers};
 
 /// The bytes that an entry for a day counts for.
 const DAY_BYTES: u64 = 24;
@@ -76,12 +73,6 @@ pub enum Command {
     Deleted(Deletion),
 }
 
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Upload>(&command)
-    }
-}
-
 /// The state of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Uploads {
@@ -106,17 +97,6 @@ pub struct Uploads {
 #[must_use]
 pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
-}
-
-/// The numbers of the collections of all users.
-pub(super) fn owned_collections(router: &Router) -> impl Iterator<Item = u64> {
-    let users = router.users_after("");
-    users.filter_map(|(user, _)| Some(router.user_state(THIS, user)?.collection()))
-}
-
-/// The time before which all files are erased.
-pub(super) fn expired_before(router: &Router) -> u64 {
-    u64::from(uploads(router).first_day) * DAY
 }
 
 /// Whether a file is beyond a pending retention at the time `now`, and so out of service.
@@ -311,5 +291,16 @@ impl Module for Upload {
 
     fn digest_configuration(state: &Uploads, digest: &mut Digest) {
         state.settings().into_iter().for_each(|it| digest.add(it));
+    }
+
+    fn collections(router: &Router, owners: &mut Owners) {
+        owners.add_users(router, |it| Some(router.user_state(THIS, it)?.collection()));
+        owners.files_since = u64::from(uploads(router).first_day) * DAY;
+    }
+
+    fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
+        if let Entity::Server(domain) = entity {
+            info.items.extend(service::listed(router, domain));
+        }
     }
 }

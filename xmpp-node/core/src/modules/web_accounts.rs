@@ -9,9 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{
-    ConfigureError, Digest, Effects, Level, ModuleCommand, Router, checksum, checksum_numbers,
-};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
 
 /// The maximum number of accounts.
 pub const ACCOUNTS: usize = 100;
@@ -55,12 +53,6 @@ pub enum Command {
     },
     /// Leaves a tombstone for this name.
     Remove(String),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<WebAccounts>(&command)
-    }
 }
 
 /// All accounts and tombstones.

@@ -3,18 +3,19 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
-use crate::data_form::{DataForm, Field};
+use crate::data_form::Field;
 use crate::jid::BareJid;
-use crate::module::{Entity, Event, Listed, Module, OwnPresence};
+use crate::module::{Entity, Event, Fact, Info, Listed, Message, Module, Outcome, OwnPresence};
 use crate::modules::store::Data;
-use crate::modules::{States, UserSlots, each_module};
+use crate::modules::{States, each_module};
+use crate::stanza::{RoutedStanza, stanza_id};
 use crate::xml::Xml;
 
 /// Returns the first `Some` that a hook gives, of the modules that are in force.
 macro_rules! first {
     ($router:expr, $module:ident => $hook:expr) => {
         'first: {
-            let level = $router.level;
+            let level = $router.level();
             $crate::modules::each_module!($module => {
                 if level >= $module::SINCE && let found @ Some(_) = $hook {
                     break 'first found;
@@ -24,7 +25,14 @@ macro_rules! first {
         }
     };
 }
-pub(super) use first;
+
+/// Calls a hook of all modules that are in force.
+macro_rules! each {
+    ($router:expr, $module:ident => $hook:expr) => {
+        $crate::modules::each_module!($module => if $router.level() >= $module::SINCE { $hook })
+    };
+}
+pub(crate) use {each, first};
 
 /// A command for one module, which knows its encoding. Each module has a conversion from its own commands into [`Command`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,20 +73,7 @@ impl ModuleCommand {
 
 impl Router {
     pub(super) fn emit(&mut self, event: Event<'_>, context: &mut Context) {
-        each_module!(M => if self.level >= M::SINCE { M::on(&mut self.effects(context), event) });
-    }
-
-    pub(super) fn emit_user_removed<M: Listed>(
-        &mut self,
-        user: BareJid<'_>,
-        slots: &mut UserSlots,
-        context: &mut Context,
-    ) {
-        M::user_removed(
-            &mut self.effects(context),
-            user,
-            std::mem::take(M::user_mut(slots)),
-        );
+        each!(self, M => M::on(&mut self.effects(context), event));
     }
 
     /// Tells the modules that a client can take more stanzas.
@@ -122,9 +117,17 @@ impl Router {
             .min()
     }
 
-    /// The type and the JID of each service that a domain names as an identity in service discovery.
-    pub(crate) fn components(&self, domain: &str) -> Vec<(&'static str, String)> {
-        each_module!(M => M::components(&M::entry(&self.modules).state, domain)).concat()
+    /// Whether a fact is true in any module.
+    #[inline]
+    pub(crate) fn holds(&self, fact: Fact<'_>) -> bool {
+        first!(self, M => M::holds(self, fact).then_some(())).is_some()
+    }
+
+    /// What modules add to an entity in service discovery.
+    pub(crate) fn describe(&self, entity: Entity<'_>) -> Info {
+        let mut info = Info::default();
+        each!(self, M => M::describe(self, entity, &mut info));
+        info
     }
 
     /// The features of an entity that depend on the settings of modules.
@@ -133,25 +136,40 @@ impl Router {
     }
 
     /// The fields that modules add to the forms of a room.
-    pub(crate) fn room_fields(&self, room: BareJid<'_>) -> impl Iterator<Item = Field> + use<> {
-        each_module!(M => M::room_fields(self, room))
-            .into_iter()
-            .flatten()
+    pub(crate) fn room_fields(&self, room: BareJid<'_>) -> Vec<Field> {
+        each_module!(M => M::room_fields(self, room)).concat()
     }
 
     pub(crate) fn is_at_service(&self, jid: &str) -> bool {
         is_at_service(&self.modules, jid)
     }
-
-    /// The forms that extend the domain's answer in service discovery.
-    pub(crate) fn server_info(&self) -> impl Iterator<Item = DataForm> {
-        each_module!(M => M::server_info(&M::entry(&self.modules).state))
-            .into_iter()
-            .flatten()
-    }
 }
 
 impl Effects<'_> {
+    /// Lets `queue` deliver a message to a user, and calls the message hooks around it. Each delivery path calls this once.
+    pub(crate) fn deliver_message(
+        &mut self,
+        to: BareJid<'_>,
+        stanza: &RoutedStanza,
+        queue: impl FnOnce(&mut Self, &RoutedStanza) -> Outcome,
+    ) -> Outcome {
+        let author = None;
+        let message = Message { to, author, stanza };
+        let id = match first!(self, M => M::message_arriving(self, message)).transpose() {
+            Ok(id) => id,
+            Err(rejected) => return rejected,
+        };
+        let with_id = id.map(|it| stanza.with(None, &stanza_id(it.id, to)));
+        let outcome = queue(self, with_id.as_ref().unwrap_or(stanza));
+        if matches!(outcome, Outcome::Queued) {
+            if let Some(id) = id {
+                each!(self, M => M::message_accepted(self, message, id));
+            }
+            each!(self, M => M::message_delivered(self, message));
+        }
+        outcome
+    }
+
     /// What modules add to the presence that an occupant gets of itself.
     pub(crate) fn own_presence(&mut self, presence: &OwnPresence<'_>) -> Xml {
         first!(self, M => M::own_presence(self, presence)).unwrap_or_default()

@@ -1,5 +1,5 @@
-//! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas below level 5, and three commands. This
-//! is the only part of the kernel that names modules. Nothing new goes here.
+//! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas below level 5, and three commands.
+//! Nothing new goes here.
 
 pub(super) mod quota;
 pub(super) mod snapshot;

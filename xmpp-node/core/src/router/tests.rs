@@ -7,6 +7,7 @@ mod any_domain;
 mod archive;
 mod bridges;
 mod contacts;
+mod dependencies;
 mod devices;
 mod domains;
 mod entry;

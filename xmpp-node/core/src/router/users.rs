@@ -326,7 +326,8 @@ impl Router {
         }
 
         each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
-        each_module!(M => self.emit_user_removed::<M>(jid, &mut user.slots, context));
+        let slots = &mut user.slots;
+        each_module!(M => M::user_removed(&mut self.effects(context), jid, std::mem::take(M::user_mut(slots))));
         if !user.is_temporary() {
             incarnation::end(&mut self.effects(context), jid);
         }

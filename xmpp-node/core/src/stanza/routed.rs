@@ -9,6 +9,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use memchr::memmem;
 
 use super::{Kind, put_attribute};
+use crate::jid::Jid;
 use crate::ns;
 use crate::tag::{
     Child, Children, Piece, Pieces, TagReader, checked, declares_prefix, end_of_tag, is_empty_tag,
@@ -45,6 +46,12 @@ impl RoutedStanza {
     /// Recipient, unescaped; normalised when [`Stanza`](super::Stanza) wrote it.
     pub fn to(&self) -> Option<Cow<'_, str>> {
         self.attribute("to")
+    }
+
+    /// The sender and the recipient.
+    pub(crate) fn parties(&self) -> Option<(Jid, Jid)> {
+        let from = Jid::from_normalized(&self.from()?).ok()?;
+        Some((from, Jid::from_normalized(&self.to()?).ok()?))
     }
 
     /// The `id`, unescaped.

@@ -6,9 +6,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::moderation::{Notice, RETRACT};
+use super::query;
 use super::transfer::{collection, id_of};
-use super::{Entry, query};
 use crate::jid::BareJid;
+use crate::module::MessageId;
 use crate::modules::muc;
 use crate::modules::store::{self, Change, Collection, Data, Query, Row, RowId};
 use crate::ns;
@@ -134,7 +135,7 @@ pub(in crate::modules) fn delete(
     if let Some(&(collection, row, ref peer)) = row {
         store::append(cx, Change::erase(collection, row));
         let foreign = (*id != row.to_string()).then(|| stanza_id(id, owner));
-        Entry {
+        MessageId {
             collection,
             id: row,
         }
@@ -154,9 +155,9 @@ fn retract(cx: &mut Effects<'_>, room: BareJid<'_>, message: &StoredMessage) -> 
     };
     let (tombstone, mut announcement) = notice.stanzas(&message.from, cx.now());
     muc::remove_from_history(cx, room, &message.id);
-    if let Ok(Some(entry)) = Entry::of_room(cx, room, &announcement) {
+    if let Ok(Some(entry)) = MessageId::of_room(cx, room, &announcement) {
         entry.keep(cx, room.as_str(), &announcement, &Xml::default());
-        announcement = announcement.with(None, &entry.stanza_id(room));
+        announcement = announcement.with(None, &stanza_id(entry.id, room));
     }
     muc::send_to_each(cx, room, &announcement, |_, _| true);
     tombstone

@@ -6,43 +6,34 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::{Envelope, Outcome};
-use crate::modules::store::{self, Change, Collection, Content, Data, Row, RowId};
+use crate::module::{Envelope, Message, MessageId, Outcome};
+use crate::modules::muc;
+use crate::modules::store::{self, Change, Collection, Content, Data, Row};
 use crate::ns;
 use crate::router::{Effects, Level, Priority, Router, Session, Shortage};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
-use crate::xml::Xml;
+use crate::xml::{Xml, element};
 
 /// The bytes that a row takes besides its message.
 const ROW_BYTES: u64 = 128;
 /// The milliseconds by which the times in a room's archive may run ahead of the clock.
-const MOST_LEAD: u64 = 1000;
+const MAX_LEAD: u64 = 1000;
 
-/// The place that the stanza which is being applied gets in an archive.
-#[derive(Clone, Copy)]
-pub(in crate::modules) struct Entry {
-    pub(super) collection: Collection,
-    pub(super) id: RowId,
-}
-
-impl Entry {
+impl MessageId {
     fn new(
         cx: &Effects<'_>,
         collection: Collection,
         message: &RoutedStanza,
     ) -> Result<Self, StanzaCondition> {
-        let entry = Self {
-            collection,
-            id: store::row_id(cx, collection),
-        };
-        store::claim(cx, message.bytes.len(), Priority::Normal).map(|()| entry)
+        let id = store::row_id(cx, collection);
+        store::claim(cx, message.bytes.len(), Priority::Normal).map(|()| Self { collection, id })
     }
 
     /// The entry for a message that a user sends to `peer` or gets from it, if it is to be archived.
     ///
     /// # Errors
     /// The journal is full, or the quota of the sender is used up.
-    pub(in crate::modules) fn of_user(
+    pub(super) fn of_user(
         cx: &mut Effects<'_>,
         user: BareJid<'_>,
         peer: &str,
@@ -57,7 +48,7 @@ impl Entry {
 
     /// The same for a message to all occupants of a room. Each gets a time of its own: the tombstone of a moderator is a later record,
     /// and would lose its place among rows of the same time.
-    pub(in crate::modules) fn of_room(
+    pub(super) fn of_room(
         cx: &mut Effects<'_>,
         room: BareJid<'_>,
         message: &RoutedStanza,
@@ -69,27 +60,13 @@ impl Entry {
         let mut entry = Self::new(cx, collection, message)?;
         let (now, rooms) = (entry.id.time, &cx.state(THIS).rooms);
         let last = rooms.get(room.as_str()).map_or(0, |it| it.time);
-        entry.id.time = (last + 1).clamp(now, now + MOST_LEAD).max(last);
+        entry.id.time = (last + 1).clamp(now, now + MAX_LEAD).max(last);
         note_room(cx, room, collection, entry.id.time);
         Ok(Some(entry))
     }
 
-    /// The outcome of a message that has got no entry, with this condition.
-    pub(in crate::modules) fn refusal(cx: &Effects<'_>, condition: StanzaCondition) -> Outcome {
-        let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
-        match cx.shortage() {
-            Some(Shortage::Full(_) | Shortage::Share(..)) => Outcome::Explained(condition, text),
-            Some(Shortage::Limit(_)) | None => Outcome::Error(condition),
-        }
-    }
-
-    /// The element that tells the id.
-    pub(in crate::modules) fn stanza_id(self, owner: BareJid<'_>) -> Xml {
-        stanza_id(self.id, owner)
-    }
-
     /// Archives the message, with `added` in front of its children.
-    pub(in crate::modules) fn keep(
+    pub(super) fn keep(
         self,
         cx: &mut Effects<'_>,
         peer: &str,
@@ -97,17 +74,8 @@ impl Entry {
         added: &Xml,
     ) {
         let data = Data(String::from(message.forwarded(added)).into());
-        store::append(
-            cx,
-            Change::Put(
-                self.collection,
-                Row {
-                    id: self.id,
-                    peer: peer.to_owned(),
-                    data,
-                },
-            ),
-        );
+        let (id, peer) = (self.id, peer.to_owned());
+        store::append(cx, Change::Put(self.collection, Row { id, peer, data }));
     }
 }
 
@@ -137,43 +105,45 @@ fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection, ti
     });
 }
 
-/// Lets `deliver` queue a message for a user, with its id, and archives it if that succeeds.
-pub(in crate::modules) fn receive(
+/// The id of an arriving message, if it is to be archived.
+pub(super) fn reserve(
     cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    message: &RoutedStanza,
-    deliver: impl FnOnce(&mut Effects<'_>, &RoutedStanza) -> Outcome,
-) -> Outcome {
-    let Some(from) = (settings(cx).is_on && message.kind == Kind::Message)
-        .then(|| message.from())
-        .flatten()
-    else {
-        return deliver(cx, message);
+    message: Message<'_>,
+) -> Option<Result<MessageId, Outcome>> {
+    let Message { to, author, stanza } = message;
+    let id = match author {
+        Some(_) => MessageId::of_room(cx, to, stanza),
+        None => MessageId::of_user(cx, to, &stanza.from()?, stanza),
     };
-    match Entry::of_user(cx, user, &from, message) {
-        Ok(Some(entry)) => {
-            let outcome = deliver(cx, &message.with(None, &entry.stanza_id(user)));
-            if matches!(outcome, Outcome::Queued) {
-                // A private message through a room is addressed to the occupant.
-                match message.to().filter(|to| cx.is_at_service(to)) {
-                    Some(_) => entry.keep(
-                        cx,
-                        &from,
-                        &message.with(Some(user.as_str()), ""),
-                        &Xml::default(),
-                    ),
-                    None => entry.keep(cx, &from, message, &Xml::default()),
-                }
-            }
-            outcome
-        }
-        Ok(None) => deliver(cx, message),
-        Err(condition) => Entry::refusal(cx, condition),
-    }
+    id.map_err(|condition| rejection(cx, condition)).transpose()
+}
+
+/// Archives a message for its recipient.
+pub(super) fn keep_received(cx: &mut Effects<'_>, message: Message<'_>, id: MessageId) {
+    let Message { to, author, stanza } = message;
+    let Some((nick, jid)) = author else {
+        // A private message through a room is addressed to the occupant.
+        let occupant = stanza.to().filter(|it| cx.is_at_service(it));
+        let copy = occupant.map(|_| stanza.with(Some(to.as_str()), ""));
+        let from = stanza.from().unwrap_or_default();
+        return id.keep(cx, &from, copy.as_ref().unwrap_or(stanza), &Xml::default());
+    };
+    // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
+    let room = muc::find_room(cx, to).filter(|it| it.settings.shows_addresses);
+    let sender = room.and_then(|it| it.occupants.get(nick)).map(|occupant| {
+        let affiliation = muc::affiliation_of(cx, to, jid.bare_str());
+        let item = element("item")
+            .attr("jid", jid)
+            .attr("affiliation", affiliation.as_str())
+            .attr("role", occupant.role.as_str());
+        element("x").ns(ns::MUC_USER).child(item.empty())
+    });
+    let sender = sender.unwrap_or_default();
+    id.keep(cx, &format!("{to}/{nick}"), stanza, &sender);
 }
 
 /// The element with the id under which the message that is being applied was archived for its sender, if it was.
-pub(in crate::modules) fn id_of_sent(
+pub(super) fn id_of_sent(
     cx: &Effects<'_>,
     user: BareJid<'_>,
     message: &RoutedStanza,
@@ -189,7 +159,7 @@ pub(in crate::modules) fn id_of_sent(
                 .id
         }
     };
-    Some(Entry { collection, id }.stanza_id(user))
+    Some(stanza_id(id, user))
 }
 
 /// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it has an id of the user's archive.
@@ -237,9 +207,9 @@ pub(super) fn keep_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option
     if message.from().as_deref() != Some(client.as_str()) {
         return None;
     }
-    match Entry::of_user(cx, client.entity()?, &to, message) {
+    match MessageId::of_user(cx, client.entity()?, &to, message) {
         Ok(entry) => entry?.keep(cx, &to, message, &Xml::default()),
-        Err(condition) => return Some(Entry::refusal(cx, condition)),
+        Err(condition) => return Some(rejection(cx, condition)),
     }
     None
 }
@@ -248,4 +218,13 @@ fn is_wanted(router: &Router, user: BareJid<'_>, peer: &str, message: &RoutedSta
     has_archive(router, user)
         && rules::is_personal(message)
         && preferences::allow(router, user, peer)
+}
+
+/// The outcome of a message that has got no entry, with this condition.
+fn rejection(cx: &Effects<'_>, condition: StanzaCondition) -> Outcome {
+    let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
+    match cx.shortage() {
+        Some(Shortage::Full(_) | Shortage::Share(..)) => Outcome::Explained(condition, text),
+        Some(Shortage::Limit(_)) | None => Outcome::Error(condition),
+    }
 }

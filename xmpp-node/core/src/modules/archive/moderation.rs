@@ -3,10 +3,10 @@
 //!
 //! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
 
-use super::{Entry, of_room, parties, query};
+use super::{of_room, query};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::Outcome;
+use crate::module::{MessageId, Outcome};
 use crate::modules::muc::{self, Role};
 use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, Row, RowId};
 use crate::ns::MODERATE;
@@ -43,7 +43,7 @@ impl<'a> Retraction<'a> {
             _ => return None,
         };
         moderate.child("retract")?;
-        let (from, room) = parties(request)?;
+        let (from, room) = request.parties()?;
         Some(Self {
             request,
             from,
@@ -110,11 +110,11 @@ impl<'a> Retraction<'a> {
             reason: self.reason.as_deref(),
         };
         let (tombstone, announcement) = notice.stanzas(author, cx.now());
-        let entry =
-            Entry::of_room(cx, room, &announcement)?.ok_or(StanzaCondition::ServiceUnavailable)?;
+        let entry = MessageId::of_room(cx, room, &announcement)?
+            .ok_or(StanzaCondition::ServiceUnavailable)?;
         store::append(cx, Change::erase(collection, row.id));
         let foreign = (*id != row.id.to_string()).then(|| stanza_id(id, room));
-        Entry {
+        MessageId {
             collection,
             id: row.id,
         }
@@ -124,7 +124,7 @@ impl<'a> Retraction<'a> {
         muc::send_to_each(
             cx,
             room,
-            &announcement.with(None, &entry.stanza_id(room)),
+            &announcement.with(None, &stanza_id(entry.id, room)),
             |_, _| true,
         );
         Ok(())

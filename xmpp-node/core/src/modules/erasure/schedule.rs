@@ -44,7 +44,7 @@ impl Schedule {
     }
 
     /// The domains of the room services that are out of service.
-    pub(super) fn room_services(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn services(&self) -> impl Iterator<Item = &str> {
         let from = self.periods.range(Target::RoomService(String::new())..);
         from.map_while(|(target, _)| match target {
             Target::RoomService(domain) => Some(domain.as_str()),

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Conferences, Jitsi, THIS};
+use super::{Conferences, THIS};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
-use crate::router::{ConfigureError, Effects, ModuleCommand, Router, Shared};
+use crate::router::{ConfigureError, Effects, Router, Shared};
 
 /// The rooms by which the focus checks its own health. They have none of the features of conferences.
 const HEALTH_CHECK: &str = "__jicofo-health-check";
@@ -64,12 +64,6 @@ pub struct Features {
 pub enum Command {
     /// Sets the installation up, changes it or, without one, forgets it.
     Set(Option<Box<Site>>),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Jitsi>(&command)
-    }
 }
 
 /// What a domain of an installation is for.
@@ -174,11 +168,9 @@ impl Site {
     }
 
     /// The type and the domain of each service that the domain of participants announces.
-    pub(super) fn identities(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn identities(&self) -> impl Iterator<Item = (&'static str, String)> {
         let offered = SERVICES.iter().filter(|(service, ..)| self.has(*service));
-        offered
-            .filter_map(|(service, _, identity)| Some(((*identity)?, self.domain_of(*service))))
-            .collect()
+        offered.filter_map(|(service, _, identity)| Some(((*identity)?, self.domain_of(*service))))
     }
 
     /// Whether a room is a conference or a breakout room.

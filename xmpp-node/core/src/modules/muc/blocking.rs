@@ -23,11 +23,7 @@ pub(super) fn is_blocked_by(router: &Router, to: Recipient<'_>, stanza: &RoutedS
 }
 
 /// Acts on entries that are about to be added to the blocklist of a user.
-pub(in crate::modules) fn hide_blocked(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    blocked: &Blocklist,
-) {
+pub(super) fn hide_blocked(cx: &mut Effects<'_>, user: BareJid<'_>, blocked: &Blocklist) {
     for (session, client) in clients(cx, user) {
         let places = cx
             .state(THIS)
@@ -55,11 +51,7 @@ pub(in crate::modules) fn hide_blocked(
 }
 
 /// Shows the occupants again that a user has unblocked.
-pub(in crate::modules) fn show_unblocked(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    unblocked: &Blocklist,
-) {
+pub(super) fn show_unblocked(cx: &mut Effects<'_>, user: BareJid<'_>, unblocked: &Blocklist) {
     for (session, client) in clients(cx, user) {
         for entry in unblocked.entries() {
             if let Some(presence) = presence_for(cx, &client, entry) {

@@ -7,12 +7,12 @@ use super::join::put_new_room;
 use super::owner::{configure_room, destroy_room, end_rooms};
 use super::suspension::release;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Muc, ROOMS, Room, RoomService,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, ROOMS, Room, RoomService,
     RoomSettings, ServicePolicy, THIS, Traits, find_room,
 };
 use crate::jid::Jid;
 use crate::modules::erasure::{self, Target};
-use crate::router::{ConfigureError, Effects, Level, ModuleCommand, Party, Priority};
+use crate::router::{ConfigureError, Effects, Level, Party, Priority};
 use crate::xml::element;
 
 /// What an administrator wants of a room.
@@ -40,12 +40,6 @@ pub enum Command {
     PutService(Box<RoomService>, ServicePolicy),
     /// Ends a service and all of its rooms.
     RemoveService(String),
-}
-
-impl From<Command> for crate::router::Command<'static> {
-    fn from(command: Command) -> Self {
-        ModuleCommand::wrap::<Muc>(&command)
-    }
 }
 
 /// Says where the default service is from now on. Its rooms end if that changes.

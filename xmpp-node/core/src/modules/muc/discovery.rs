@@ -8,8 +8,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Outcome};
-use crate::modules::disco::features;
-use crate::modules::pep;
+use crate::modules::disco::{self, features};
 use crate::ns;
 use crate::router::{Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -28,10 +27,7 @@ pub(super) fn handle_service_stanza(
     stanza: &RoutedStanza,
     now: u64,
 ) -> Result<Outcome, StanzaCondition> {
-    let payload = stanza.payload();
-    let namespace = payload
-        .and_then(|(_, namespace)| namespace)
-        .unwrap_or_default();
+    let namespace = stanza.payload().and_then(|it| it.1).unwrap_or_default();
     if stanza.kind != Kind::Iq || stanza.stanza_type().as_deref() != Some("get") {
         return Err(StanzaCondition::ServiceUnavailable);
     }
@@ -44,8 +40,8 @@ pub(super) fn handle_service_stanza(
             let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
             let more = has_guards(router).then_some(ns::OCCUPANT_ID);
             let pages = (router.level() >= Level::V0_3).then_some(ns::RESULT_SET);
-            let cards = pep::is_on(router).then_some(pep::VCARD);
-            let known = features(known.into_iter().chain(more).chain(pages).chain(cards));
+            let added = router.features(Entity::RoomService);
+            let known = features(known.into_iter().chain(more).chain(pages).chain(added));
             element("query")
                 .ns(ns::DISCO_INFO)
                 .child(identity("Chat rooms") + known)
@@ -177,7 +173,7 @@ pub(super) fn describe_room(
         identity(title(request.room, room)),
         features,
         form.overridden(router.room_fields(request.room))
-            .with(pep::hash_field(router, request.room))
+            .with(router.describe(Entity::Room(request.room)).fields)
             .xml(),
     ];
     Ok(Outcome::Result(
@@ -257,11 +253,7 @@ fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), S
 }
 
 fn identity(name: &str) -> Xml {
-    element("identity")
-        .attr("category", "conference")
-        .attr("type", "text")
-        .attr("name", name)
-        .empty()
+    disco::identity("conference", "text", Some(name))
 }
 
 /// The name of a room for people.

@@ -2,7 +2,7 @@
 //!
 //! A module that stands before this one in the list sees each stanza to a room first. It can answer the stanza itself, or pass it on by
 //! [`route`](super::route) with an [`Admission`]. It learns of what follows by a [`RoomEvent`], and adds to presences and forms by the
-//! hooks `own_presence` and `room_fields`.
+//! hooks `own_presence`, `room_fields` and `describe`. Messages pass the `message_` hooks, and unknown requests go to `room_iq`.
 
 use serde::{Deserialize, Serialize};
 
@@ -210,11 +210,7 @@ pub(in crate::modules) fn may_read(
     if nick_of(router, from, room).is_some() {
         return Ok(());
     }
-    let is_anonymous = from
-        .entity()
-        .and_then(|it| router.account(it))
-        .is_some_and(|it| it.is_temporary());
-    if is_anonymous
+    if from.entity().is_some_and(|it| router.is_anonymous(it))
         || router
             .state(THIS)
             .service_at(room.domain())

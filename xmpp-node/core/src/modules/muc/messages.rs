@@ -3,8 +3,6 @@
 //! A request reaches its recipient from the sender's address in the room, so the answer returns
 //! through the room like any other stanza.
 
-use std::borrow::Cow;
-
 use super::admin::{handle_admin_get, handle_admin_set};
 use super::broadcast::{broadcast_each, occupant_id, send_final};
 use super::departures::remove_full;
@@ -23,13 +21,13 @@ use super::{
     may_replace,
 };
 use crate::error::StanzaCondition;
-use crate::jid::{BareJid, Jid};
-use crate::module::Outcome;
+use crate::jid::BareJid;
+use crate::module::{Fact, Message, Module, Outcome, RoomIq};
+use crate::modules::blocking as blocklists;
 use crate::modules::presence::PRESENCE_BYTES;
-use crate::modules::{archive, blocking as blocklists, pep, push};
 use crate::ns;
-use crate::router::{Effects, Level, Router, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::router::{Effects, Level, Router, SessionId, each, first};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
@@ -53,10 +51,7 @@ pub(super) fn handle_iq(
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
     let stanza = request.stanza;
-    let payload = stanza.payload();
-    let namespace = payload
-        .and_then(|(_, namespace)| namespace)
-        .unwrap_or_default();
+    let namespace = stanza.payload().and_then(|it| it.1).unwrap_or_default();
     let Some(nick) = request.nick else {
         guard_request(cx, request)?;
         return match (stanza.stanza_type().as_deref(), &*namespace) {
@@ -69,18 +64,12 @@ pub(super) fn handle_iq(
             (Some("set"), ns::MUC_OWNER) => handle_owner_iq(cx, request),
             (Some("get"), ns::REGISTER) => show_registration(cx, request),
             (Some("set"), ns::REGISTER) => register(cx, request),
-            (Some("get" | "set"), pep::VCARD) if pep::is_on(cx) => {
-                known_room(cx, request)?;
+            _ => {
                 let is_owner = request.affiliation(cx) == Affiliation::Owner;
-                Ok(pep::ask_room(
-                    cx,
-                    request.sender,
-                    stanza,
-                    request.room,
-                    is_owner,
-                ))
+                let room = Some(known_room(cx, request).map(|_| (request.room, is_owner)));
+                first!(cx, M => M::room_iq(cx, RoomIq { sender: request.sender, stanza, room }))
+                    .unwrap_or(Err(StanzaCondition::ServiceUnavailable))
             }
-            _ => Err(StanzaCondition::ServiceUnavailable),
         };
     };
     match request.own_nick(cx) {
@@ -128,16 +117,16 @@ fn handle_groupchat(
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
-    let (nick, shows_addresses) = (nick.to_owned(), room.settings.shows_addresses);
-    let entry = match archive::Entry::of_room(cx, request.room, request.stanza) {
-        Ok(entry) => entry,
-        Err(condition) => return Ok(archive::Entry::refusal(cx, condition)),
+    let nick = nick.to_owned();
+    let (to, author) = (request.room, Some((nick.as_str(), &request.from)));
+    let message = |stanza| Message { to, author, stanza };
+    let arriving = first!(cx, M => M::message_arriving(cx, message(request.stanza)));
+    let stored = match arriving.transpose() {
+        Ok(id) => id,
+        Err(rejected) => return Ok(rejected),
     };
     let room = request.existing_room(cx)?;
-    let id = entry.map_or_else(
-        || id_of_position(cx, request.room),
-        |it| it.stanza_id(request.room),
-    );
+    let id = stored.map_or_else(|| id_of_position(cx, to), |it| stanza_id(it.id, to));
     let said = HistoryEntry {
         stanza: said_by(cx, request, &nick, id),
         stamp: cx.now(),
@@ -160,25 +149,14 @@ fn handle_groupchat(
             room.history.push_within(said, before)
         });
     }
-    if let Some(entry) = entry {
-        // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
-        let item = element("item")
-            .attr("jid", &request.from)
-            .attr("affiliation", request.affiliation(cx).as_str())
-            .attr("role", role.as_str());
-        let sender = shows_addresses.then(|| element("x").ns(ns::MUC_USER).child(item.empty()));
-        entry.keep(
-            cx,
-            &format!("{}/{nick}", request.room),
-            &stanza,
-            &sender.unwrap_or_default(),
-        );
+    if let Some(id) = stored {
+        each!(cx, M => M::message_accepted(cx, message(&stanza), id));
     }
     let full = broadcast_each(cx, request.room, |room, _, other| {
         room.connects(role, other.role).then(|| (0, stanza.clone()))
     });
     remove_full(cx, request.room, full);
-    push::notify_occupants(cx, request.room, &nick, &stanza);
+    each!(cx, M => M::message_delivered(cx, message(&stanza)));
     Ok(Outcome::Handled)
 }
 
@@ -217,16 +195,12 @@ fn claims_moderation(child: &Child<'_>) -> bool {
 fn id_of_position(cx: &Effects<'_>, room: BareJid<'_>) -> Xml {
     let (index, offset) = cx.position();
     // Clients may page after any id of a room that has an archive.
-    let by = if archive::room_has_archive(cx, room) {
+    let by = if cx.holds(Fact::StoresMessages(room)) {
         room.domain()
     } else {
         room.as_str()
     };
-    element("stanza-id")
-        .ns(ns::STANZA_ID)
-        .attr("id", cx.stanza_id(index, offset))
-        .attr("by", by)
-        .empty()
+    stanza_id(cx.stanza_id(index, offset), by)
 }
 
 /// A message as all occupants get it.
@@ -263,10 +237,12 @@ pub(super) fn pass_on(
     if has_guards(cx) && blocklists::has_blocked(cx, target.address.as_str(), &from) {
         return Err(StanzaCondition::ServiceUnavailable);
     }
-    if target.session.is_some()
-        && let Some(outcome) = pep::ask_occupant(cx, request.sender, request.stanza)
+    let RoomRequest { sender, stanza, .. } = *request;
+    if stanza.kind == Kind::Iq
+        && target.session.is_some()
+        && let Some(answer) = first!(cx, M => M::room_iq(cx, RoomIq { sender, stanza, room: None }))
     {
-        return Ok(outcome);
+        return answer;
     }
     // An IQ has exactly one child (RFC 6120, 8.2.3).
     let insert = match message {
@@ -289,16 +265,13 @@ pub(super) fn pass_on(
         .entity()
         .filter(|it| message && it.as_str() != request.bare());
     let outcome = match user {
-        Some(user) => archive::receive(cx, user, &passed, queue),
+        Some(user) => cx.deliver_message(user, &passed, queue),
         None => queue(cx, &passed),
     };
     match outcome {
         Outcome::Error(condition) => return Err(condition),
         Outcome::Explained(..) => return Ok(outcome),
         _ => {}
-    }
-    if let Some(user) = user {
-        push::notify(cx, user, &passed);
     }
     if message && own != nick {
         copy_private(cx, request, &own);
@@ -338,8 +311,7 @@ fn queue_passed(
 
 /// Brings an error back to the occupant that sent what it answers. Returns false if that is not in the room any more.
 pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> bool {
-    let address = |text: Option<Cow<'_, str>>| Jid::from_normalized(&text?).ok();
-    let (Some(from), Some(to)) = (address(error.from()), address(error.to())) else {
+    let Some((from, to)) = error.parties() else {
         return false;
     };
     let Some((room, nick)) = to.entity().zip(to.resource()) else {

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::jitsi;
+use crate::module::Fact;
 use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Tally};
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
@@ -177,7 +177,7 @@ pub(super) fn change_seat<T>(
 pub(super) fn priority(router: &Router, room: BareJid<'_>) -> Priority {
     let lists =
         find_room(router, room).map_or(0, |it| it.affiliations.bytes() + it.reserved_nicks.bytes());
-    match lists <= USUAL_LISTS && jitsi::has_rooms_at(router, room.domain()) {
+    match lists <= USUAL_LISTS && router.holds(Fact::Conferences(room.domain())) {
         true => Priority::Conference,
         false => Priority::Normal,
     }
@@ -252,7 +252,8 @@ pub(super) fn claim_seat(
     request: &RoomRequest<'_>,
 ) -> Result<(), StanzaCondition> {
     let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE;
-    let priority = match (jitsi::has_rooms_at(cx, request.room.domain()), is_usual) {
+    let is_conference = cx.holds(Fact::Conferences(request.room.domain()));
+    let priority = match (is_conference, is_usual) {
         (true, true) => Priority::Conference,
         (true, false) | (false, true) => Priority::Essential,
         (false, false) => Priority::Normal,

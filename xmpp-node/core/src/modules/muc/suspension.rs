@@ -6,8 +6,8 @@ use super::departures::end_if_empty;
 use super::owner::{empty_room, end_room, rooms_of};
 use super::{THIS, find_room};
 use crate::jid::{BareJid, Jid};
+use crate::module::Fact;
 use crate::modules::erasure::{self, DEFAULT_SERVICE, Step, Target};
-use crate::modules::transfer;
 use crate::router::{Effects, Level};
 
 pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, step: Step) {
@@ -67,7 +67,7 @@ pub(super) fn hold_rooms_of(cx: &mut Effects<'_>, client: &Jid) {
         return;
     }
     let places = cx.state(THIS).places(client).map(|(room, _)| room);
-    let rooms = places.filter(|room| transfer::archive_of(cx, *room).is_some());
+    let rooms = places.filter(|room| cx.holds(Fact::HasMessages(*room)));
     for room in rooms.map(BareJid::to_jid).collect::<Vec<_>>() {
         erasure::change_holds(cx, |it| it.insert(client.bare_str(), room.as_str()));
     }

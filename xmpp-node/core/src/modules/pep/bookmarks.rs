@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::directory::{ITEMS, Item, NAME_BYTES, Payload, bare};
 use super::notifications::{notify, notify_owner, published, retracted};
 use super::publishing::{READ_BYTES, check_growth};
-use super::{Refusal, change_node, directory, is_on};
+use super::{Refusal, change_node, directory, is_on, private_storage};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::private_xml;
@@ -22,7 +22,7 @@ pub(super) const NODE: &str = "urn:xmpp:bookmarks:1";
 pub(in crate::modules) const LEGACY: &str = "storage:bookmarks";
 pub(super) const LEGACY_ID: &str = "current";
 /// The key of that element in private storage.
-pub(in crate::modules) const KEY: &str = "{storage:bookmarks}storage";
+pub(super) const KEY: &str = "{storage:bookmarks}storage";
 
 const TOO_MANY: Refusal = Refusal::full("an account may have 2000 bookmarks; remove some");
 /// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses them.
@@ -89,10 +89,10 @@ impl Bookmark {
 }
 
 /// A list in the older form, taken apart.
-pub(in crate::modules) struct List {
+pub(super) struct List {
     items: Vec<Item>,
     /// The element without the rooms of `items`.
-    pub(in crate::modules) rest: String,
+    pub(super) rest: String,
     is_cut: bool,
 }
 
@@ -136,7 +136,7 @@ impl List {
     }
 
     /// Takes apart what a client stores; `None` if private storage keeps it as it is.
-    pub(in crate::modules) fn check(
+    pub(super) fn check(
         cx: &Effects<'_>,
         user: BareJid<'_>,
         storage: &Child<'_>,
@@ -165,7 +165,7 @@ impl List {
     }
 
     /// Replaces the rooms, and notifies of each that has changed.
-    pub(in crate::modules) fn store(self, cx: &mut Effects<'_>, user: BareJid<'_>) {
+    pub(super) fn store(self, cx: &mut Effects<'_>, user: BareJid<'_>) {
         let mut old: BTreeMap<&String, &Item> =
             items(cx, user).iter().map(|it| (&it.id, it)).collect();
         let changed = self
@@ -242,7 +242,7 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
 
 /// The user's list in the older form together with a further one, whose entry `replaces` one for the same room or page. `None` if
 /// the user has no list.
-pub(in crate::modules) fn merged(
+pub(super) fn merged(
     router: &Router,
     user: BareJid<'_>,
     new: &Child<'_>,
@@ -266,7 +266,7 @@ pub(in crate::modules) fn merged(
 }
 
 /// The list in the older form; `None` if private storage has all of it.
-pub(in crate::modules) fn as_storage(router: &Router, user: BareJid<'_>) -> Option<Xml> {
+pub(super) fn as_storage(router: &Router, user: BareJid<'_>) -> Option<Xml> {
     let rooms = directory(router, user)
         .node(NODE)?
         .items
@@ -303,11 +303,8 @@ pub(super) fn publish_legacy(
     payload: &str,
 ) -> Result<(), Refusal> {
     let storage = parsed(payload).filter(|it| it.is("storage", LEGACY));
-    Ok(private_xml::put(
-        cx,
-        user,
-        [storage.ok_or(Refusal::bad("invalid-payload"))?],
-    )?)
+    let elements = private_xml::keyed([storage.ok_or(Refusal::bad("invalid-payload"))?])?;
+    Ok(private_storage::put(cx, user, elements)?)
 }
 
 /// Checks an item for a node. A bookmark never displaces another one.

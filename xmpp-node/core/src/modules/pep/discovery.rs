@@ -3,11 +3,10 @@
 //! A stranger gets the same answer whether or not the user exists, apart from the nodes that the user has opened to all.
 
 use super::access::{may_read, readable};
-use super::{PUBSUB, Refusal, Request, VCARD, bookmarks, directory, is_on};
-use crate::jid::BareJid;
-use crate::modules::disco::features;
+use super::{PUBSUB, Refusal, Request, VCARD, bookmarks, directory};
+use crate::modules::disco::{features, identity};
 use crate::ns;
-use crate::router::{Effects, Router};
+use crate::router::Effects;
 use crate::xml::{Xml, element};
 
 pub(super) const FEATURES: &[&str] = &[
@@ -52,16 +51,6 @@ pub(super) const FEATURES: &[&str] = &[
     VCARD,
 ];
 
-/// The identity by which the clients of a user know that it has PEP.
-pub(in crate::modules) fn identity(router: &Router, user: BareJid<'_>) -> Xml {
-    let has_pep = is_on(router) && !router.is_anonymous(user);
-    if has_pep {
-        of_type("pubsub", "pep")
-    } else {
-        Xml::default()
-    }
-}
-
 /// `None` for what `disco` answers.
 pub(super) fn describe(
     cx: &mut Effects<'_>,
@@ -84,10 +73,12 @@ pub(super) fn describe(
                 .iter()
                 .chain(FEATURES)
                 .copied();
-            of_type("account", "registered") + of_type("pubsub", "pep") + features(all)
+            identity("account", "registered", None)
+                + identity("pubsub", "pep", None)
+                + features(all)
         }
         (ns::DISCO_INFO, Some(Ok(_))) => {
-            of_type("pubsub", "leaf") + features([ns::DISCO_INFO, PUBSUB])
+            identity("pubsub", "leaf", None) + features([ns::DISCO_INFO, PUBSUB])
         }
         (_, Some(Ok(node))) => node
             .items
@@ -109,11 +100,4 @@ pub(super) fn describe(
         .ns(namespace)
         .attr_if("node", name)
         .child(content)))
-}
-
-fn of_type(category: &str, kind: &str) -> Xml {
-    element("identity")
-        .attr("category", category)
-        .attr("type", kind)
-        .empty()
 }

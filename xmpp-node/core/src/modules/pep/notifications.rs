@@ -178,11 +178,7 @@ pub(super) fn last_item(
 }
 
 /// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of all whose presence it may see.
-pub(in crate::modules) fn send_last_items(
-    cx: &mut Effects<'_>,
-    session: SessionId,
-    names: &BTreeSet<String>,
-) {
+pub(super) fn send_last_items(cx: &mut Effects<'_>, session: SessionId, names: &BTreeSet<String>) {
     let Some(client) = cx.jid_of(session) else {
         return;
     };
@@ -204,7 +200,7 @@ pub(in crate::modules) fn send_last_items(
 }
 
 /// Sends a client that has become available the last items of the nodes to which it has an explicit subscription.
-pub(in crate::modules) fn send_subscribed_items(cx: &mut Effects<'_>, session: SessionId) {
+pub(super) fn send_subscribed_items(cx: &mut Effects<'_>, session: SessionId) {
     let Some(client) = cx.jid_of(session) else {
         return;
     };
@@ -224,7 +220,7 @@ pub(in crate::modules) fn send_subscribed_items(cx: &mut Effects<'_>, session: S
 }
 
 /// Sends the last items of a user to a contact that may see the user's presence from now on.
-pub(in crate::modules) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact: &str) {
+pub(super) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact: &str) {
     let Some(contact) = BareJid::of(contact).filter(|_| is_on(cx)) else {
         return;
     };

@@ -10,8 +10,8 @@ const ERRORS: &str = "http://jabber.org/protocol/pubsub#errors";
 
 /// Why a request fails.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::modules) struct Refusal {
-    pub(in crate::modules) condition: StanzaCondition,
+pub(super) struct Refusal {
+    pub(super) condition: StanzaCondition,
     /// The condition of publish-subscribe, and the feature that it names.
     detail: Option<(&'static str, Option<&'static str>)>,
     pub(super) text: Option<&'static str>,

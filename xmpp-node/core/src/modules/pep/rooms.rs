@@ -10,11 +10,11 @@ use super::{ENTRY_BYTES, PUBSUB, Refusal, THIS, avatar, is_on};
 use crate::data_form::Field;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::Outcome;
+use crate::module::{Outcome, RoomIq};
 use crate::modules::muc::{self, RoomEvent};
 use crate::modules::store::{self, Change, Collection, Content};
 use crate::ns;
-use crate::router::{ChecksumHasher, ChecksumInput, Effects, Priority, Router, SessionId};
+use crate::router::{ChecksumHasher, ChecksumInput, Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
@@ -35,10 +35,9 @@ impl ChecksumInput for Card {
 }
 
 /// Serves a request for the vCard of a room that the sender may know. Only an owner may set it.
-pub(in crate::modules) fn ask_room(
+pub(super) fn ask_room(
     cx: &mut Effects<'_>,
-    sender: SessionId,
-    stanza: &RoutedStanza,
+    RoomIq { sender, stanza, .. }: RoomIq<'_>,
     room: BareJid<'_>,
     is_owner: bool,
 ) -> Outcome {
@@ -52,14 +51,9 @@ pub(in crate::modules) fn ask_room(
 }
 
 /// Answers a request for the vCard or the avatar of an occupant who is a user. Other nodes, such as keys, would tell who that is.
-pub(in crate::modules) fn ask_occupant(
-    cx: &mut Effects<'_>,
-    sender: SessionId,
-    stanza: &RoutedStanza,
-) -> Option<Outcome> {
-    if stanza.kind != Kind::Iq || !is_on(cx) || stanza.stanza_type()? != "get" {
-        return None;
-    }
+pub(super) fn ask_occupant(cx: &mut Effects<'_>, iq: RoomIq<'_>) -> Option<Outcome> {
+    let RoomIq { sender, stanza, .. } = iq;
+    stanza.stanza_type().filter(|it| it == "get")?;
     let payload = stanza.children().next()?;
     let node = || payload.child("items")?.value("node");
     let is_ours = payload.is("vCard", VCARD)
@@ -183,13 +177,7 @@ fn hash<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a str> {
 }
 
 /// The field for a room's answer in service discovery.
-pub(in crate::modules) fn hash_field(router: &Router, room: BareJid<'_>) -> Option<Field> {
-    Some(
-        Field::new(
-            "muc#roominfo_avatarhash",
-            "text-multi",
-            "Hash of the avatar",
-        )
-        .value(hash(router, room)?),
-    )
+pub(super) fn hash_field(router: &Router, room: BareJid<'_>) -> Option<Field> {
+    let name = "muc#roominfo_avatarhash";
+    Some(Field::new(name, "text-multi", "Hash of the avatar").value(hash(router, room)?))
 }

@@ -10,12 +10,11 @@ use super::publishing::{
     INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
 };
 use super::{
-    Refusal, VCARD, avatar, bookmarks, change_node, directory, rooms, subscriptions, vcard,
+    Refusal, VCARD, avatar, bookmarks, change_node, directory, private_storage, rooms,
+    subscriptions, vcard,
 };
 use crate::jid::BareJid;
-use crate::modules::private_xml;
 use crate::modules::store::{Collection, RowId};
-use crate::modules::transfer::Part;
 use crate::router::{ConfigureError, Effects, Router};
 use crate::tag::{Child, parsed};
 
@@ -112,7 +111,7 @@ pub(in crate::modules) fn import_node(
     if name == bookmarks::LEGACY {
         let list = new.items.last().and_then(|(_, text)| parsed(text));
         return list.map_or(Ok(()), |it| {
-            private_xml::import(cx, user, it, replaces).map_err(|_| ConfigureError::Full)
+            private_storage::import(cx, user, it, replaces).map_err(|_| ConfigureError::Full)
         });
     }
     if name == bookmarks::NODE {
@@ -222,7 +221,12 @@ pub(in crate::modules) fn import_room_vcard(
 }
 
 /// The vCard and the nodes of a user, or the vCard of a room.
-pub(in crate::modules) fn export(router: &Router, owner: BareJid<'_>) -> Vec<Part<Text>> {
+pub(in crate::modules) fn export<T>(
+    router: &Router,
+    owner: BareJid<'_>,
+    as_vcard: fn(Text) -> T,
+    as_node: fn(PepNode<Text>) -> T,
+) -> Vec<T> {
     let all = directory(router, owner);
     let nodes = all.nodes().filter_map(|(name, node)| {
         let mut items = node
@@ -230,9 +234,9 @@ pub(in crate::modules) fn export(router: &Router, owner: BareJid<'_>) -> Vec<Par
             .iter()
             .map(|it| (it.id.clone(), text(all.collection(), &it.payload)));
         if name.is_empty() {
-            return items.next_back().map(|(_, vcard)| Part::Vcard(vcard));
+            return items.next_back().map(|(_, vcard)| as_vcard(vcard));
         }
-        Some(Part::Node(PepNode {
+        Some(as_node(PepNode {
             name: name.to_owned(),
             config: fields(&node.config),
             affiliations: node.affiliations.clone(),
@@ -241,7 +245,7 @@ pub(in crate::modules) fn export(router: &Router, owner: BareJid<'_>) -> Vec<Par
         }))
     });
     let of_room = rooms::stored_card(router, owner)
-        .map(|(collection, payload)| Part::Vcard(text(Some(collection), payload)));
+        .map(|(collection, payload)| as_vcard(text(Some(collection), payload)));
     nodes.chain(of_room).collect()
 }
 

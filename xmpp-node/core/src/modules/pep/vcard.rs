@@ -19,7 +19,7 @@ use crate::router::{Effects, Router};
 use crate::tag::{Child, checked, first_tag, parsed};
 use crate::xml::{Xml, element};
 
-pub(in crate::modules) const VCARD: &str = "vcard-temp";
+pub(super) const VCARD: &str = "vcard-temp";
 /// The longest vCard without its photo. Both must come in one page of the store.
 const CARD_BYTES: usize = 128 << 10;
 

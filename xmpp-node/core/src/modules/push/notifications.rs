@@ -9,7 +9,7 @@ use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// Notifies for a message that was just queued for a user.
-pub(in crate::modules) fn notify(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) {
+pub(super) fn notify(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) {
     let numbers: Vec<u64> = of(cx, user)
         .iter()
         .filter(|_| is_on(cx))
@@ -26,7 +26,7 @@ pub(in crate::modules) fn notify(cx: &mut Effects<'_>, user: BareJid<'_>, messag
 }
 
 /// Notifies the clients in a room of what the occupant of this nick has just said.
-pub(in crate::modules) fn notify_occupants(
+pub(super) fn notify_occupants(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     nick: &str,

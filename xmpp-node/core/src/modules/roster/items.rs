@@ -22,8 +22,8 @@
 //! # Bounds
 //! A user has at most [`CONTACTS`] contacts. At most [`STRANGERS`] of them may be addresses that
 //! are not in the list and only sent a subscription request. The list as clients get it has at most
-//! [`LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact or group has at
-//! most [`TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
+//! [`crate::user_list::LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact or group has at
+//! most [`crate::user_list::TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -72,7 +72,7 @@ impl Roster {
     }
 
     /// The bytes of all items that the user gets, as [`Contact::item_bytes`] counts them. More than
-    /// [`LIST_BYTES`] only if an older snapshot had so many.
+    /// [`crate::user_list::LIST_BYTES`] only if an older snapshot had so many.
     pub(crate) fn item_bytes(&self) -> u64 {
         self.item_bytes
     }

@@ -4,7 +4,8 @@ use super::items::{Contact, Effect, RosterSet};
 use super::{THIS, change_contact, check_space, subscriptions, versions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::{presence, shared_roster};
+use crate::module::{Access, Event};
+use crate::modules::shared_roster;
 use crate::router::Effects;
 use crate::xml::Xml;
 
@@ -47,7 +48,7 @@ fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<Xml, Sta
     versions::push(cx, user, jid);
     subscriptions::cancel(cx, user, jid, &old);
     if old.from {
-        presence::hide(cx, user, jid);
+        cx.emit(Event::AccessChanged(user, Access::Revoked(jid)));
     }
     Ok(Xml::default())
 }

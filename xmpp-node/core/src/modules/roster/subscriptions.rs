@@ -3,10 +3,11 @@
 //! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
 
 use super::items::{Contact, Effect, STRANGERS, Subscription};
-use super::{THIS, change_contact, check_space, versions};
+use super::{THIS, change_contact, check_space, stored, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::{blocking, pep, presence, shared_roster};
+use crate::module::{Access, Event, Fact};
+use crate::modules::{blocking, shared_roster};
 use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
@@ -72,9 +73,7 @@ pub(super) fn receive(
     });
     let Ok(effect) = changed else { return };
     for session in cx.sessions_of(user).into_iter().filter(|_| effect.forward) {
-        if cx.session_state(THIS, session) == Some(&true)
-            || presence::availability(cx, session).is_some()
-        {
+        if cx.session_state(THIS, session) == Some(&true) || cx.holds(Fact::Available(session)) {
             cx.send(session, stanza.clone());
         }
     }
@@ -102,10 +101,7 @@ pub(in crate::modules) fn pending_requests(
     router: &Router,
     user: BareJid<'_>,
 ) -> Vec<RoutedStanza> {
-    let all = router
-        .user_state(THIS, user)
-        .into_iter()
-        .flat_map(|it| it.iter());
+    let all = stored(router, user);
     let pending =
         all.filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
     let requests = pending.map(|(jid, contact)| match contact.request.clone() {
@@ -126,13 +122,8 @@ fn may_ask(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
 
 /// Sends a subscription stanza on behalf of a user.
 fn send_for(cx: &mut Effects<'_>, user: BareJid<'_>, to: &str, what: Subscription) {
-    forward(
-        cx,
-        user,
-        to,
-        what,
-        &presence_of(what.as_str(), user.as_str(), to),
-    );
+    let stanza = presence_of(what.as_str(), user.as_str(), to);
+    forward(cx, user, to, what, &stanza);
 }
 
 fn forward(
@@ -142,18 +133,18 @@ fn forward(
     what: Subscription,
     stanza: &RoutedStanza,
 ) {
-    match cx.local_user(to) {
-        Some(user) => receive(cx, from.as_str(), user, what, stanza),
-        None => presence::send_to(cx, to, stanza),
+    if let Some(user) = cx.local_user(to) {
+        receive(cx, from.as_str(), user, what, stanza);
+    } else if let Ok(to) = Jid::from_normalized(to) {
+        cx.send_to(&to, stanza);
     }
 }
 
 fn update_presence(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str, effect: Effect) {
     if effect.show_presence {
-        presence::show(cx, user, contact);
-        pep::show_to_contact(cx, user, contact);
+        cx.emit(Event::AccessChanged(user, Access::Granted(contact)));
     }
     if effect.hide_presence && !shared_roster::are_colleagues(cx, user, contact) {
-        presence::hide(cx, user, contact);
+        cx.emit(Event::AccessChanged(user, Access::Revoked(contact)));
     }
 }

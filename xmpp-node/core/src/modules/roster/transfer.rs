@@ -1,7 +1,7 @@
 //! Imports and exports a roster.
 
 use super::items::{CONTACTS, Contact, Effect, GROUPS};
-use super::{THIS, change_contact, check_space, versions};
+use super::{THIS, change_contact, check_space, stored, versions};
 use crate::jid::BareJid;
 use crate::router::{ConfigureError, Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -87,10 +87,7 @@ pub(in crate::modules) fn import(
 }
 
 pub(in crate::modules) fn export(router: &Router, user: BareJid<'_>) -> Vec<(String, Contact)> {
-    let all = router
-        .user_state(THIS, user)
-        .into_iter()
-        .flat_map(|it| it.iter());
+    let all = stored(router, user);
     all.map(|(jid, contact)| (jid.clone(), contact.clone()))
         .collect()
 }

@@ -110,7 +110,7 @@ pub(super) fn push(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
 }
 
 /// Pushes a contact as the user sees it now, also if only a shared group has changed it.
-pub(in crate::modules) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
+pub(super) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
     let sessions = cx.sessions_of(user);
     let Some(roster) = cx.user_state(THIS, user).filter(|_| !sessions.is_empty()) else {
         return;

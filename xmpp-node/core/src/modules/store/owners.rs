@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 
 use super::{Change, Collection, Content, journal};
-use crate::modules::{archive, pep, upload};
-use crate::router::Router;
+use crate::jid::BareJid;
+use crate::module::Module;
+use crate::router::{Router, each};
 
-/// The collections that have an owner. **Each module that makes collections must be listed in [`Self::of`]**, or a gap erases its rows.
+/// The collections that have an owner. Modules add theirs in the hook `collections`.
 #[derive(Debug, Clone, Default)]
 pub struct Owners {
     /// Their numbers, and those of the collections whose erasure is still in the journal.
-    numbers: BTreeSet<u64>,
+    pub(in crate::modules) numbers: BTreeSet<u64>,
     /// The highest number that was given out.
     last: u64,
     /// Earlier files have expired.
-    files_since: u64,
+    pub(in crate::modules) files_since: u64,
 }
 
 impl Owners {
@@ -25,14 +26,19 @@ impl Owners {
             Change::EraseAll(of) => Some(of.number),
             Change::Put(..) | Change::Erase(..) | Change::Expire(..) => None,
         });
-        let numbers = archive::owned_collections(router)
-            .chain(pep::owned_collections(router))
-            .chain(upload::owned_collections(router));
-        Self {
-            numbers: numbers.chain(erased).collect(),
+        let mut owners = Self {
+            numbers: erased.collect(),
             last: journal(router).counters.0,
-            files_since: upload::expired_before(router),
-        }
+            files_since: 0,
+        };
+        each!(router, M => M::collections(router, &mut owners));
+        owners
+    }
+
+    /// Adds the collection of each user that has one.
+    pub(crate) fn add_users(&mut self, router: &Router, of: impl Fn(BareJid<'_>) -> Option<u64>) {
+        let users = router.users_after("");
+        self.numbers.extend(users.filter_map(|(user, _)| of(user)));
     }
 
     /// Whether the erasure of this collection has left the journal.

@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Contact, Message, PepNode, RoomData, had_waiting};
 use crate::jid::BareJid;
-use crate::modules::pep::bookmarks;
+use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
-use crate::modules::{archive, blocking, muc, pep, private_xml, roster, shared_roster};
+use crate::modules::{archive, blocking, muc, pep, roster, shared_roster};
 use crate::router::Router;
 use crate::stanza::RoutedStanza;
 use crate::tag::parsed;
@@ -50,7 +50,7 @@ impl Part {
     pub fn fault(&self) -> Option<&'static str> {
         match self {
             Self::Room(room) => room.fault(),
-            Self::Private(text) => private_xml::import_fault(&parsed(text)?),
+            Self::Private(text) => private_storage::import_fault(&parsed(text)?),
             Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
             Self::Node(node) => node.fault(),
             Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
@@ -78,7 +78,7 @@ impl Part {
                 ("shared_roster", 0, 0)
             }
             Self::Private(text)
-                if parsed(text).is_some_and(|it| private_xml::has(router, owner, &it)) =>
+                if parsed(text).is_some_and(|it| private_storage::has(router, owner, &it)) =>
             {
                 ("private_xml", 0, 0)
             }

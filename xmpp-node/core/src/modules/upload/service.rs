@@ -8,7 +8,7 @@ use super::{FileId, Head, Settings, THIS, takes_part, uploads};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::module::{Envelope, Outcome};
-use crate::modules::disco::features;
+use crate::modules::disco::{features, identity};
 use crate::modules::shares;
 use crate::ns;
 use crate::router::{Effects, Router};
@@ -27,7 +27,7 @@ const ROW_BYTES: u64 = 256;
 struct Refusal(StanzaCondition, &'static str, Xml);
 
 /// The service that a domain of users lists in service discovery.
-pub(in crate::modules) fn listed(router: &Router, domain: &str) -> Option<String> {
+pub(super) fn listed(router: &Router, domain: &str) -> Option<String> {
     uploads(router).settings()?;
     Some(format!("{LABEL}{domain}")).filter(|it| is_served(router, it))
 }
@@ -68,12 +68,9 @@ pub(super) fn answer(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
 }
 
 fn describe(settings: &Settings) -> Xml {
-    let identity = element("identity")
-        .attr("category", "store")
-        .attr("type", "file");
     let size = Field::new("max-file-size", "text-single", "").value(settings.file_bytes);
     element("query").ns(ns::DISCO_INFO).children([
-        identity.attr("name", "HTTP File Upload").empty(),
+        identity("store", "file", Some("HTTP File Upload")),
         features([ns::DISCO_INFO, ns::DISCO_ITEMS, NS]),
         DataForm::result(NS).with([size]).xml(),
     ])

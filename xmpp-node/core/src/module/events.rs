@@ -1,0 +1,112 @@
+//! What a module announces or asks without knowing which modules react.
+
+use std::collections::BTreeSet;
+
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::modules::store::{Answer, Collection, Lookup, RowId};
+use crate::modules::{blocking, erasure, muc};
+use crate::router::{SessionId, TokenClaims};
+use crate::stanza::RoutedStanza;
+
+/// Something that modules may react to.
+#[derive(Clone, Copy)]
+pub(crate) enum Event<'a> {
+    /// A client has bound a resource.
+    Bound(SessionId),
+    /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk, or its availability has changed.
+    Deliverable(SessionId),
+    /// A client has sent this unavailable presence or, without one, its session is about to end.
+    Unavailable(SessionId, Option<&'a RoutedStanza>),
+    /// A registered client is about to become available. Announced only while [`Fact::UsesCapabilities`] holds.
+    InitialPresence(SessionId),
+    /// The capabilities of a client now ask for notifications from these additional nodes.
+    Interested(SessionId, &'a BTreeSet<String>),
+    /// The roster or the blocklist of a user changes who may see that user.
+    AccessChanged(BareJid<'a>, Access<'a>),
+    /// The presence for such a change was sent. Other stanzas follow it.
+    AccessAnnounced(BareJid<'a>, Access<'a>),
+    /// The shared groups of two users have changed. The flag is whether they must now be shown to or hidden from each other.
+    Regrouped(BareJid<'a>, BareJid<'a>, bool),
+    /// A directory has added a user.
+    Provisioned(BareJid<'a>),
+    /// A user who existed has got a new password.
+    PasswordChanged(BareJid<'a>),
+    /// The last session of the bridge with this domain has ended.
+    BridgeGone(&'a str),
+    /// An anonymous user has shown a token, after it has bound or resumed its session.
+    Authorized(SessionId, &'a TokenClaims),
+    /// Something has happened in a room.
+    Room(BareJid<'a>, muc::RoomEvent<'a>),
+    /// A store has answered a lookup. The content of its collection says which module has begun it.
+    Answered(&'a Lookup, &'a Answer),
+    /// A domain of users has got new settings, or was removed.
+    DomainChanged(&'a str),
+    /// The erasure of a target takes a step. The module that has its data acts on it.
+    Erasure(&'a erasure::Target, erasure::Step),
+    /// The [deadline](super::Module::deadline) of a module has come.
+    Tick,
+}
+
+/// The presence that an occupant is about to get of itself.
+pub(crate) struct OwnPresence<'a> {
+    pub(crate) room: BareJid<'a>,
+    pub(crate) nick: &'a str,
+    /// Whether it has just entered, or has asked again to enter.
+    pub(crate) is_joining: bool,
+    /// The nick of the occupant who has caused it, or nothing.
+    pub(crate) actor: &'a str,
+}
+
+/// A change in who may see a user.
+#[derive(Clone, Copy)]
+pub(crate) enum Access<'a> {
+    /// This contact is now subscribed.
+    Granted(&'a str),
+    /// This contact is no longer subscribed.
+    Revoked(&'a str),
+    /// These JIDs are about to be blocked.
+    Blocking(&'a blocking::Blocklist),
+    /// These JIDs were unblocked.
+    Unblocked(&'a blocking::Blocklist),
+}
+
+/// A message for a user, or for all occupants of a room.
+#[derive(Clone, Copy)]
+pub(crate) struct Message<'a> {
+    pub(crate) to: BareJid<'a>,
+    /// The nick and the real JID of the sender, if `to` is a room.
+    pub(crate) author: Option<(&'a str, &'a Jid)>,
+    pub(crate) stanza: &'a RoutedStanza,
+}
+
+/// The place of a message in the store. Recipients get `id` as its `stanza-id`.
+#[derive(Clone, Copy)]
+pub(crate) struct MessageId {
+    pub(crate) collection: Collection,
+    pub(crate) id: RowId,
+}
+
+/// An IQ that a room does not answer itself.
+#[derive(Clone, Copy)]
+pub(crate) struct RoomIq<'a> {
+    pub(crate) sender: SessionId,
+    pub(crate) stanza: &'a RoutedStanza,
+    /// The room and whether the sender owns it, or the error if it does not exist for the sender. `None` if the IQ is for an occupant.
+    pub(crate) room: Option<Result<(BareJid<'a>, bool), StanzaCondition>>,
+}
+
+/// A fact that one module owns, and that modules below it need.
+#[derive(Clone, Copy)]
+pub(crate) enum Fact<'a> {
+    /// This client is available.
+    Available(SessionId),
+    /// New messages of this room are stored.
+    StoresMessages(BareJid<'a>),
+    /// This room has stored messages.
+    HasMessages(BareJid<'a>),
+    /// The rooms at this domain serve conferences.
+    Conferences(&'a str),
+    /// The capabilities of clients are in use.
+    UsesCapabilities,
+}

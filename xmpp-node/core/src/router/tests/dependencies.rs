@@ -1,0 +1,344 @@
+//! The dependencies between modules, read from their source.
+//!
+//! A module depends on another if it has a path into it, or calls a method that the other adds to `Router` or `Effects`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use crate::modules::descriptions;
+
+/// The modules that each module uses. A module may only use those in earlier rows, so there is no cycle. To reach a module in a later
+/// row, use a hook.
+const ALLOWED: &[(&str, &str)] = &[
+    ("ping", ""),
+    ("time", ""),
+    ("extdisco", ""),
+    ("contact_addresses", ""),
+    ("web_accounts", ""),
+    ("disabled_chat", ""),
+    ("private_xml", ""),
+    ("blocking", ""),
+    ("carbons", ""),
+    ("shares", ""),
+    ("store", "shares"),
+    ("erasure", "store"),
+    ("accounts", "erasure"),
+    ("disco", "erasure"),
+    ("version", "disco"),
+    ("shared_roster", "accounts"),
+    ("roster", "blocking shared_roster"),
+    ("presence", "blocking roster"),
+    ("last_activity", "presence roster"),
+    ("caps", "presence"),
+    ("offline", "carbons presence"),
+    ("delivery", "carbons offline presence"),
+    ("incarnation", "roster store"),
+    ("muc", "blocking carbons disco erasure incarnation presence"),
+    ("jitsi", "disco muc"),
+    ("push", "accounts muc"),
+    ("archive", "erasure muc roster store"),
+    (
+        "pep",
+        "blocking caps disco muc presence private_xml roster store",
+    ),
+    ("upload", "disco erasure shares store"),
+    ("abuse", "accounts archive incarnation push upload"),
+    ("password", "abuse accounts"),
+    (
+        "transfer",
+        "accounts archive blocking muc offline pep roster shared_roster store",
+    ),
+];
+
+/// The files outside of `modules` that name modules. Any other could pass calls from one module to another.
+const KERNEL: &[(&str, &str)] = &[
+    ("module", "store"),
+    ("module/events", "blocking erasure muc store"),
+    ("router/apply", "muc"),
+    ("router/dispatch", "store"),
+    (
+        "router/legacy",
+        "blocking carbons muc presence private_xml roster",
+    ),
+    ("router/legacy/snapshot", "muc"),
+    ("router/recovery", "erasure store"),
+    ("router/sessions/binding", "abuse"),
+    ("router/shares", "shares"),
+    ("router/shares/report", "shares store upload"),
+    ("router/users", "incarnation"),
+];
+
+type Graph = BTreeMap<String, BTreeSet<String>>;
+
+#[test]
+fn the_allowed_dependencies_have_no_cycle() {
+    let mut earlier = BTreeSet::new();
+    for (module, used) in ALLOWED {
+        for used in used.split_whitespace() {
+            assert!(earlier.contains(used), "{module} comes before {used}");
+        }
+        assert!(earlier.insert(*module), "{module} has two rows");
+    }
+    assert_eq!(earlier, descriptions().map(|it| it.name).collect());
+}
+
+#[test]
+fn modules_have_exactly_the_allowed_dependencies() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut found = dependencies(&read_sources(&root, ""));
+    for (owner, allowed) in ALLOWED.iter().chain(KERNEL) {
+        let used = Vec::from_iter(found.remove(*owner).unwrap_or_default());
+        assert_eq!(used.join(" "), *allowed, "the dependencies of {owner}");
+    }
+    assert_eq!(found, Graph::new(), "these files must name no module");
+}
+
+#[test]
+fn each_way_to_name_a_module_is_found() {
+    let finds_push = |text: &str| {
+        let found = dependencies(&[
+            Source::new("modules/muc/join", text),
+            Source::new("modules/push", "impl Router { pub fn wake(&self) {} }"),
+            Source::new("modules/ping", "pub(super) use super::push::notify;"),
+            Source::new("modules/time", "use super::push::A; pub type B = A;"),
+            Source::new("xml", "use crate::modules::push as p; pub use p::notify;"),
+        ]);
+        found.get("muc").is_some_and(|it| it.contains("push"))
+    };
+    for text in [
+        "use crate::{ns, modules::{pep::{self, a}, push::{b as c}}};",
+        "fn f() { super::super::push::notify::<u8>() }",
+        "use super::{super::push};",
+        "use crate::modules::{self as all};",
+        "use super::super::*;",
+        "use crate as root;",
+        "mod inner { use super::super::super::push; }",
+        "mod inner {} use self::super::super::push;",
+        "fn f<'a>() { ('\"', \"\\\"//\", r#\"\"\"#, crate::modules::push::X) }",
+        "fn f() { cx.wake() }",
+        "use crate::modules::ping::notify;",
+        "use crate::modules::time::B;",
+        "use crate::xml::notify;",
+    ] {
+        assert!(finds_push(text), "{text}");
+    }
+    for text in [
+        "use super::push;",
+        "pub(in crate::modules) fn f() { list.push(1) }",
+        "// crate::modules::push",
+        "const A: &str = \"crate::modules::push\";",
+    ] {
+        assert!(!finds_push(text), "{text}");
+    }
+}
+
+/// What a file names and defines.
+#[derive(Default)]
+struct Source {
+    /// The module that it belongs to, or else its path.
+    owner: String,
+    /// The modules that it names.
+    uses: BTreeSet<String>,
+    /// Its methods of the kernel's types.
+    methods: Vec<String>,
+    /// Each name that it exports, with the module from which the item comes.
+    exports: Vec<(String, String)>,
+    tokens: Vec<String>,
+}
+
+impl Source {
+    fn new(file: &str, text: &str) -> Self {
+        let tokens = tokenize(text);
+        let mut scope: Vec<&str> = file.split('/').filter(|it| *it != "lib").collect();
+        let module = module_of(&scope);
+        let mut source = Self {
+            owner: module.unwrap_or(file).to_owned(),
+            tokens: tokens.iter().map(|it| (*it).to_owned()).collect(),
+            ..Self::default()
+        };
+        let mut imports: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        // The tokens before each open brace, and those of the current statement.
+        let (mut blocks, mut head) = (Vec::<Vec<&str>>::new(), Vec::new());
+        let mut rest = &tokens[..];
+        while let [token, tail @ ..] = rest {
+            let is_export =
+                head.contains(&"pub") && matches!(head[..], [.., "use"] | [.., "type", _, "="]);
+            let is_path = matches!(rest, ["crate" | "super" | "self", "::" | "as", ..])
+                && !head.ends_with(&["(", "in"]);
+            if is_path || is_export {
+                let start = imports.get(token).unwrap_or(&scope).clone();
+                for (path, name) in expand(&mut rest, start) {
+                    // A glob or an alias of a parent gives access to all modules.
+                    let is_parent = matches!(path[..], [] | ["*" | "modules"] | ["modules", "*"]);
+                    let all = descriptions().map(|it| it.name);
+                    for used in all.filter(|it| {
+                        Some(*it) != module && (is_parent || module_of(&path) == Some(it))
+                    }) {
+                        source.uses.insert(used.to_owned());
+                        if is_export {
+                            let name = if let [.., alias, "="] = head[..] {
+                                alias
+                            } else {
+                                name
+                            };
+                            assert_ne!(name, "*", "{file} re-exports all of {used}");
+                            source.exports.push((name.to_owned(), used.to_owned()));
+                        }
+                    }
+                    imports.insert(name, path);
+                }
+                head.push("path");
+                continue;
+            }
+            match *token {
+                "{" => {
+                    if let [.., "mod", name] = head[..] {
+                        scope.push(name);
+                    }
+                    blocks.push(std::mem::take(&mut head));
+                }
+                "}" => {
+                    if let Some([.., "mod", _]) = blocks.pop().as_deref() {
+                        scope.pop();
+                    }
+                    head.clear();
+                }
+                ";" => head.clear(),
+                "fn" if module.is_some() && blocks.last().is_some_and(|it| extends_kernel(it)) => {
+                    source.methods.push(tail[0].to_owned());
+                }
+                other => head.push(other),
+            }
+            rest = tail;
+        }
+        source
+    }
+
+    fn calls(&self, method: &str) -> bool {
+        let mut triples = self.tokens.windows(3);
+        triples.any(|it| {
+            it[1] == method && it[0] == "." && it[2] == "(" || it == ["Router", "::", method]
+        })
+    }
+}
+
+fn extends_kernel(head: &[&str]) -> bool {
+    head.contains(&"impl") && (head.contains(&"Router") || head.contains(&"Effects"))
+}
+
+fn module_of<'a>(path: &[&'a str]) -> Option<&'a str> {
+    match path {
+        ["modules", name, ..] => Some(name),
+        _ => None,
+    }
+}
+
+fn dependencies(sources: &[Source]) -> Graph {
+    let mut graph = Graph::new();
+    for source in sources {
+        let mut uses = source.uses.clone();
+        for other in sources {
+            if other.methods.iter().any(|it| source.calls(it)) {
+                uses.insert(other.owner.clone());
+            }
+            // A re-exported item counts for the module that defines it.
+            for (name, origin) in &other.exports {
+                let is_kernel = descriptions().all(|it| it.name != other.owner);
+                if (is_kernel || source.uses.contains(&other.owner)) && source.tokens.contains(name)
+                {
+                    uses.insert(origin.clone());
+                }
+            }
+        }
+        for used in uses.into_iter().filter(|it| *it != source.owner) {
+            graph.entry(source.owner.clone()).or_default().insert(used);
+        }
+    }
+    graph
+}
+
+/// Consumes a path or a `use` tree. Returns each absolute path, with the name that it binds.
+fn expand<'a>(rest: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a str>, &'a str)> {
+    match *rest.split_off_first().expect("a path has an end") {
+        "{" => {
+            let mut all = Vec::new();
+            while rest[0] != "}" {
+                all.extend(expand(rest, path.clone()));
+                *rest = rest.strip_prefix(&[","]).unwrap_or(rest);
+            }
+            *rest = &rest[1..];
+            return all;
+        }
+        "crate" => path.clear(),
+        "super" => path.truncate(path.len().saturating_sub(1)),
+        "self" => {}
+        name => path.push(name),
+    }
+    let name = match *rest {
+        ["::", tail @ ..] => {
+            *rest = tail;
+            return expand(rest, path);
+        }
+        ["as", alias, tail @ ..] => {
+            *rest = tail;
+            *alias
+        }
+        _ => path.last().copied().unwrap_or_default(),
+    };
+    vec![(path, name)]
+}
+
+/// Splits Rust code into words, literals and punctuation, without line comments.
+fn tokenize(mut text: &str) -> Vec<&str> {
+    let mut tokens = Vec::new();
+    while let Some(first) = text.chars().next() {
+        let through = |from: usize, end: &str| {
+            text[from..]
+                .find(end)
+                .map_or(text.len(), |at| from + at + end.len())
+        };
+        let length = match text.as_bytes() {
+            [b'/', b'/', ..] => through(2, "\n"),
+            [b'r', b'#', b'"', ..] => through(3, "\"#"),
+            [b'\'', b'\\', ..] => through(3, "'"),
+            [b'\'', _, b'\'', ..] => 3,
+            [b':', b':', ..] => 2,
+            [b'"', content @ ..] => {
+                let mut at = 0;
+                while content[at] != b'"' {
+                    at += 1 + usize::from(content[at] == b'\\');
+                }
+                at + 2
+            }
+            _ => {
+                let word = text.find(|it: char| !it.is_alphanumeric() && it != '_');
+                word.unwrap_or(text.len()).max(first.len_utf8())
+            }
+        };
+        if !first.is_whitespace() && !text.starts_with("//") {
+            tokens.push(&text[..length]);
+        }
+        text = text[length..].trim_start();
+    }
+    tokens
+}
+
+/// All source files below a directory, except those of tests.
+#[expect(clippy::disallowed_methods, reason = "the source is the input")]
+fn read_sources(directory: &Path, prefix: &str) -> Vec<Source> {
+    let mut sources = Vec::new();
+    for entry in directory.read_dir().expect("a directory") {
+        let path = entry.expect("readable").path();
+        let name = format!("{prefix}{}", path.file_stem().expect("a name").display());
+        if name.ends_with("tests") {
+            continue;
+        }
+        if path.is_dir() {
+            sources.extend(read_sources(&path, &format!("{name}/")));
+        } else if path.extension().is_some_and(|it| it == "rs") {
+            let text = std::fs::read_to_string(&path).expect("readable");
+            sources.push(Source::new(&name, &text));
+        }
+    }
+    sources
+}
