@@ -113,7 +113,7 @@ impl Module for Abuse {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::LockOut(user, credentials) => {
-                let user = accounts::lasting(cx, &user)?;
+                let user = accounts::registered(cx, &user)?;
                 push::unregister(cx, user, |_| true);
                 match credentials {
                     Some(sealed) => {

@@ -182,11 +182,11 @@ impl Module for Accounts {
                 });
             }
             Command::Disable(user, by) => {
-                let user = lasting(cx, &user)?;
+                let user = registered(cx, &user)?;
                 disable(cx, user, by);
             }
             Command::Enable(user) => {
-                let user = lasting(cx, &user)?;
+                let user = registered(cx, &user)?;
                 erasure::cancel(cx, &Target::User(user.to_jid()));
                 cx.change_user(THIS, user, |it| it.disabled = None);
             }
@@ -212,7 +212,7 @@ impl Module for Accounts {
 }
 
 /// The user that a JID names, unless it is anonymous.
-pub(super) fn lasting<'a>(router: &Router, jid: &'a Jid) -> Result<BareJid<'a>, ConfigureError> {
+pub(super) fn registered<'a>(router: &Router, jid: &'a Jid) -> Result<BareJid<'a>, ConfigureError> {
     let user = jid
         .entity()
         .filter(|it| router.account(*it).is_some_and(|it| !it.is_temporary()));

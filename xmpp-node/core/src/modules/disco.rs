@@ -13,7 +13,7 @@ use crate::xml::{Element, Xml, element};
 /// The name of the software, and of the identity of the domain.
 pub(super) const NAME: &str = "xmpp-node";
 /// The most components in an answer: a request of 100 bytes must not cause an answer of any length.
-const LISTED: usize = 256;
+const MAX_ITEMS: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Discovery;
@@ -64,7 +64,7 @@ impl Module for Discovery {
                 query.children(
                     components
                         .filter(|it| cx.domain_above(it) == iq.domain)
-                        .take(LISTED)
+                        .take(MAX_ITEMS)
                         .map(|jid| element("item").attr("jid", jid).empty()),
                 )
             }

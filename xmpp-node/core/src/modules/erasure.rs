@@ -11,7 +11,7 @@
 //! | domain | Nodes admit no client there. All its users are pending too. |
 //! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
 //!
-//! Bounds: a tick erases [`AT_ONCE`] targets, and [`SERVICES`] room services can be pending.
+//! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`SERVICES`] room services can be pending.
 
 mod holds;
 mod schedule;
@@ -27,7 +27,7 @@ use crate::module::{Envelope, Event, Module, Outcome, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, first};
 
 /// The maximum number of targets that one tick erases.
-const AT_ONCE: usize = 16;
+const BATCH_SIZE: usize = 16;
 /// After this much [work](Effects::add_work), the next tick continues.
 const WORK: usize = 16_384;
 /// The maximum number of pending room services.
@@ -291,7 +291,7 @@ fn tick(cx: &mut Effects<'_>) {
         cx.change_state(THIS, |it| it.restart(now));
     }
     let due = schedule(cx).iter().take_while(|(_, it)| it.due <= now);
-    let due: Vec<Target> = due.take(AT_ONCE).map(|(it, _)| it.clone()).collect();
+    let due: Vec<Target> = due.take(BATCH_SIZE).map(|(it, _)| it.clone()).collect();
     for target in due {
         if cx.add_work(0) >= WORK {
             break;

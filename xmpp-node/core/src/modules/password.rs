@@ -2,7 +2,7 @@
 //!
 //! A password never enters the log. The node that reads the request puts a random *ticket* in its place
 //! ([`Stanza::take_password`](crate::stanza::Stanza::take_password)), derives the keys, and proposes them sealed, with the ticket. If it
-//! fails before that, the request gets an error after [`PATIENCE`]. The user's other sessions end with the old password.
+//! fails before that, the request gets an error after [`TIMEOUT`]. The user's other sessions end with the old password.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, c
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
-const PATIENCE: u64 = 20_000;
+const TIMEOUT: u64 = 20_000;
 /// The longest request that is kept.
 const BYTES: usize = 4096;
 const FORMER_PASSWORD: &str =
@@ -211,7 +211,7 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
         return Err(cx.exceeds("Another password change is in progress"));
     }
     let waiting = Waiting {
-        deadline: cx.now() + PATIENCE,
+        deadline: cx.now() + TIMEOUT,
         ticket,
         tag_len: iq.stanza.tag_len,
         request: iq.stanza.bytes.to_vec(),

@@ -41,7 +41,7 @@ use serde::{Deserialize, Serialize};
 
 use self::directory::{Directory, Node};
 use self::notifications::{send_last_items, send_subscribed_items, show_to_contact};
-use self::refusal::Refusal;
+use self::refusal::PepError;
 use self::vcard::VCARD;
 use super::private_xml;
 use super::store::{self, Change, Content, Owners};
@@ -262,11 +262,11 @@ impl Request<'_> {
     }
 
     /// Refuses all but an owner who may store something.
-    fn require_owner(&self, router: &Router) -> Result<(), Refusal> {
+    fn require_owner(&self, router: &Router) -> Result<(), PepError> {
         if !self.is_of_owner() {
             Err(StanzaCondition::Forbidden.into())
         } else if router.is_anonymous(self.owner) {
-            Err(Refusal::ANONYMOUS)
+            Err(PepError::ANONYMOUS)
         } else {
             Ok(())
         }
@@ -274,7 +274,7 @@ impl Request<'_> {
 }
 
 /// Serves a request of publish-subscribe.
-fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, Refusal> {
+fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, PepError> {
     let (kind, _, namespace) = request.iq.request;
     let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
     let action = request.payload.children().find(|it| !is_further(it));
@@ -290,9 +290,9 @@ fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, Refusal
         (PUBSUB, "get", "subscriptions") => subscriptions::list_own(cx, request, &name),
         (PUBSUB, "get", "affiliations") => subscriptions::list_own_affiliations(cx, request, &name),
         (OWNER, "get", "default") => nodes::show_default(),
-        (PUBSUB, _, "options" | "default") => return Err(Refusal::NO_OPTIONS),
-        (PUBSUB, "set", "create") if name.is_empty() => return Err(Refusal::NO_INSTANT_NODES),
-        _ if name.is_empty() => return Err(Refusal::bad("nodeid-required")),
+        (PUBSUB, _, "options" | "default") => return Err(PepError::NO_OPTIONS),
+        (PUBSUB, "set", "create") if name.is_empty() => return Err(PepError::NO_INSTANT_NODES),
+        _ if name.is_empty() => return Err(PepError::bad("nodeid-required")),
         (PUBSUB, "get", "items") => {
             return Ok(reading::begin(cx, request.iq.sender, request.iq.stanza));
         }
@@ -324,7 +324,7 @@ fn directory<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Directory {
     router.user_state(THIS, user).unwrap_or(&EMPTY)
 }
 
-fn existing<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Result<&'a Node, Refusal> {
+fn existing<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Result<&'a Node, PepError> {
     let node = directory(router, user).node(name);
     node.ok_or_else(|| StanzaCondition::ItemNotFound.into())
 }

@@ -3,7 +3,7 @@
 //! | When a message arrives, the client that has registered | The app server is notified |
 //! |---|---|
 //! | has no session, or no stream | at once |
-//! | has a stream | if the client has not confirmed the message after [`PATIENCE`] |
+//! | has a stream | if the client has not confirmed the message after [`ACK_TIMEOUT`] |
 //!
 //! Notifications are part of the replicated state, so a change of leader neither loses nor repeats one. Those within [`INTERVAL`] become one.
 //!
@@ -27,7 +27,7 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
 const PUSH: &str = "urn:xmpp:push:0";
-const PATIENCE: u64 = 5000;
+const ACK_TIMEOUT: u64 = 5000;
 const INTERVAL: u64 = 1000;
 const REGISTRATIONS: usize = 8;
 const BYTES: usize = 8 << 10;

@@ -158,7 +158,7 @@ impl Module for SharedRoster {
         cx: &mut Effects<'_>,
         Command::Set(user, new): Command,
     ) -> Result<(), ConfigureError> {
-        let user = accounts::lasting(cx, &user)?;
+        let user = accounts::registered(cx, &user)?;
         set(cx, user, new)
     }
 

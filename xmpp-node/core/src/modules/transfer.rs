@@ -145,7 +145,7 @@ impl Module for Transfer {
                 add_user(cx, user.entity().ok_or(ConfigureError::Unknown)?, &new)
             }
             Command::Add(owner, part) if cx.is_local(owner.domain()) => {
-                let user = accounts::lasting(cx, &owner)?;
+                let user = accounts::registered(cx, &owner)?;
                 add_to_user(cx, user, part)
             }
             Command::Add(room, part) => {

@@ -22,7 +22,7 @@ const NAME_BYTES: usize = 256;
 /// How long a conference with breakout rooms, and one whose guests wait for a host, outlasts its last participant, in milliseconds.
 const EMPTY: (u64, u64) = (5_000, 60_000);
 /// The stanzas after which one tick leaves the other conferences to the next.
-const AT_ONCE: usize = 4096;
+const BATCH_SIZE: usize = 4096;
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
     let (site, command) = (request.site, request.child("breakout_rooms")?);
@@ -243,7 +243,7 @@ pub(super) fn settle(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
 /// Sends the notices that are due, and ends the conferences that nobody has come back to.
 pub(super) fn tick(cx: &mut Effects<'_>, site: &Site) {
     let now = cx.now();
-    while cx.add_work(1) < AT_ONCE
+    while cx.add_work(1) < BATCH_SIZE
         && let Some((_, main)) = cx.state(THIS).next_due().filter(|(time, _)| *time <= now)
         && let main = main.clone()
         && let Some(main) = main.entity()

@@ -1,6 +1,6 @@
 //! Who may enter a conference, its lobby or one of its breakout rooms, and with which affiliation. `muc` then checks bans, password and nick.
 
-use super::notice::Refusal;
+use super::notice::Rejection;
 use super::site::{Service, is_health_check};
 use super::state::standing;
 use super::{Request, Site, THIS, breakout, conference, lobby, main_room};
@@ -35,8 +35,8 @@ pub(super) fn join(
 }
 
 /// The refusal after which a client asks the focus again to create the room.
-pub(super) fn missing() -> Refusal {
-    Refusal::not_allowed("Room creation is restricted", Some("room-does-not-exist"))
+pub(super) fn missing() -> Rejection {
+    Rejection::not_allowed("Room creation is restricted", Some("room-does-not-exist"))
 }
 
 /// Whether somebody has shown a token, also as a guest who resumed with one, or the password of a participant.
@@ -51,7 +51,7 @@ fn admit(
     service: Service,
     room: BareJid<'_>,
     nick: &str,
-) -> Result<Admission, Refusal> {
+) -> Result<Admission, Rejection> {
     let Request {
         site, sender, from, ..
     } = *request;
@@ -64,12 +64,12 @@ fn admit(
     if nick == FOCUS_NICK
         || site.features.validate_nicks && service != Service::Lobby && !is_plain(nick)
     {
-        return Err(Refusal::not_allowed("Invalid resource", None));
+        return Err(Rejection::not_allowed("Invalid resource", None));
     }
     let main = main_room(cx, room);
     let main = main.entity().unwrap_or(room);
     if !fits_token(cx, site, (sender, from), main) {
-        return Err(Refusal::not_allowed(
+        return Err(Rejection::not_allowed(
             "Room does not match the room from token",
             Some("room-mismatch"),
         ));
@@ -106,7 +106,7 @@ fn admit(
     match service {
         Service::Conferences => admit_to_conference(cx, request, room),
         Service::Breakout if !breakout::may_enter(cx, request, main) => {
-            Err(Refusal::not_allowed("Enter the main room first", None))
+            Err(Rejection::not_allowed("Enter the main room first", None))
         }
         _ => Ok(Admission::default()),
     }
@@ -116,7 +116,7 @@ fn admit_to_conference(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
     room: BareJid<'_>,
-) -> Result<Admission, Refusal> {
+) -> Result<Admission, Rejection> {
     let Request {
         site,
         sender,

@@ -4,7 +4,7 @@
 
 use serde::Serialize;
 
-use super::notice::{Refusal, json_message};
+use super::notice::{Rejection, json_message};
 use super::state::{display_name, uuid};
 use super::{NS, Request, Site, THIS, breakout, change, conference, join, metadata, rooms};
 use crate::error::StanzaCondition;
@@ -27,8 +27,8 @@ struct Report<T> {
 }
 
 /// The error that sends a newcomer to the lobby.
-pub(super) fn refusal(lobby: &Jid, awaits_host: bool) -> Refusal {
-    let mut refusal = Refusal::from(StanzaCondition::RegistrationRequired);
+pub(super) fn refusal(lobby: &Jid, awaits_host: bool) -> Rejection {
+    let mut refusal = Rejection::from(StanzaCondition::RegistrationRequired);
     let reason = awaits_host.then(|| element("waiting-for-host").ns(NS).empty());
     refusal.inside = reason.unwrap_or_default() + element("lobbyroom").ns(NS).text(lobby);
     // Older clients read only this one.
@@ -37,8 +37,8 @@ pub(super) fn refusal(lobby: &Jid, awaits_host: bool) -> Refusal {
 }
 
 /// The error for a newcomer of whom moderators could not tell who it is.
-pub(super) fn name_required() -> Refusal {
-    let mut refusal = Refusal::from(StanzaCondition::NotAcceptable);
+pub(super) fn name_required() -> Rejection {
+    let mut refusal = Rejection::from(StanzaCondition::NotAcceptable);
     refusal.inside = element("displayname-required")
         .ns(NS)
         .attr("lobby", true)
@@ -47,7 +47,7 @@ pub(super) fn name_required() -> Refusal {
 }
 
 /// Opens the lobby for a guest who has come before any host, and returns the error that sends it there.
-pub(super) fn wait_for_host(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) -> Refusal {
+pub(super) fn wait_for_host(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) -> Rejection {
     if muc::find_room(cx, room).is_none() {
         return join::missing();
     }

@@ -58,7 +58,7 @@ pub(super) fn notice(
 }
 
 /// Why a stanza to a room is refused.
-pub(super) struct Refusal {
+pub(super) struct Rejection {
     condition: StanzaCondition,
     text: Option<&'static str>,
     /// Elements inside the error, and beside it.
@@ -66,7 +66,7 @@ pub(super) struct Refusal {
     pub(super) beside: Xml,
 }
 
-impl From<StanzaCondition> for Refusal {
+impl From<StanzaCondition> for Rejection {
     fn from(condition: StanzaCondition) -> Self {
         Self {
             condition,
@@ -77,7 +77,7 @@ impl From<StanzaCondition> for Refusal {
     }
 }
 
-impl Refusal {
+impl Rejection {
     pub(super) fn not_allowed(text: &'static str, reason: Option<&'static str>) -> Self {
         Self {
             text: Some(text),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::value::RawValue;
 
-use super::notice::Refusal;
+use super::notice::Rejection;
 use super::site::Service;
 use super::state::{Conference, uuid};
 use super::{
@@ -40,7 +40,7 @@ pub(super) fn intercept(
             Some(own)
                 if own != nick && (request.site.features.validate_nicks || nick == "focus") =>
             {
-                Some(Refusal::not_allowed("Nick changes are not allowed", None).answer(stanza))
+                Some(Rejection::not_allowed("Nick changes are not allowed", None).answer(stanza))
             }
             Some(_) => None,
         },
@@ -112,7 +112,7 @@ fn groupchat(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) -> 
         && !permissions::passes(cx, sender, room, "groupChatRestricted", "send-groupchat")
     {
         return Some(
-            Refusal::not_allowed("Sending group messages not allowed", None).answer(stanza),
+            Rejection::not_allowed("Sending group messages not allowed", None).answer(stanza),
         );
     }
     // Clients would show this name in place of the one in the sender's presence.

@@ -1,7 +1,7 @@
 //! Departures of which a room is told later.
 //!
 //! One command may remove thousands of occupants: a node dies, the last session of a bridge ends, a
-//! room becomes members-only. They all leave at once. But once the command has queued [`AT_ONCE`]
+//! room becomes members-only. They all leave at once. But once the command has queued [`BATCH_SIZE`]
 //! stanzas about departures, the remaining announcements are postponed. The leader proposes
 //! [`TellDepartures`](crate::router::Command::TellDepartures) until nothing is left.
 //!
@@ -19,7 +19,7 @@ use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router};
 use crate::stanza::RoutedStanza;
 
 /// The stanzas about departures after which a command puts further ones off.
-const AT_ONCE: usize = 4096;
+const BATCH_SIZE: usize = 4096;
 
 /// The presence that says that an occupant has left: without its real address, and with it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub(super) fn is_leave_deferred(router: &Router, room: BareJid<'_>, nick: &str) 
 
 /// Whether the current command has told enough.
 pub(super) fn must_defer(cx: &mut Effects<'_>) -> bool {
-    cx.level() >= Level::DEPARTURES && cx.add_work(0) >= AT_ONCE
+    cx.level() >= Level::DEPARTURES && cx.add_work(0) >= BATCH_SIZE
 }
 
 pub(super) fn defer(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, departed: DeferredLeave) {

@@ -2,7 +2,7 @@
 
 use super::config::Access;
 use super::directory::{Node, bare};
-use super::{Refusal, existing};
+use super::{PepError, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::{blocking, roster};
@@ -36,7 +36,7 @@ pub(super) fn readable<'a>(
     owner: BareJid<'_>,
     name: &str,
     reader: &str,
-) -> Result<&'a Node, Refusal> {
+) -> Result<&'a Node, PepError> {
     let node = existing(router, owner, name)?;
     if may_read(router, owner, node, reader) {
         return Ok(node);
@@ -47,10 +47,10 @@ pub(super) fn readable<'a>(
             StanzaCondition::ItemNotFound.into()
         }
         Access::Roster if !is_outcast => {
-            Refusal::new(StanzaCondition::NotAuthorized).with("not-in-roster-group")
+            PepError::new(StanzaCondition::NotAuthorized).with("not-in-roster-group")
         }
         Access::Whitelist if !is_outcast => {
-            Refusal::new(StanzaCondition::NotAllowed).with("closed-node")
+            PepError::new(StanzaCondition::NotAllowed).with("closed-node")
         }
         Access::Open | Access::Presence | Access::Roster | Access::Whitelist => {
             StanzaCondition::Forbidden.into()

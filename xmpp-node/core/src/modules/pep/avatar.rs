@@ -5,7 +5,7 @@ use super::config::{Access, Config};
 use super::directory::Item;
 use super::publishing::check_space;
 use super::vcard::Photo;
-use super::{Refusal, directory};
+use super::{PepError, directory};
 use crate::jid::BareJid;
 use crate::module::{Envelope, Outcome};
 use crate::modules::muc;
@@ -66,7 +66,7 @@ pub(super) fn items_for(
     cx: &Effects<'_>,
     user: BareJid<'_>,
     photo: Option<&Photo>,
-) -> Result<Vec<(&'static str, Config, String, Xml)>, Refusal> {
+) -> Result<Vec<(&'static str, Config, String, Xml)>, PepError> {
     let config = |name: &str| {
         let old = directory(cx, user).node(name).map(|it| it.config.clone());
         let mut config = old.unwrap_or_else(|| Config::for_node(name));

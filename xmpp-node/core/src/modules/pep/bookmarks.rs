@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::directory::{ITEMS, Item, NAME_BYTES, Payload, bare};
 use super::notifications::{notify, notify_owner, published, retracted};
 use super::publishing::{READ_BYTES, check_growth};
-use super::{Refusal, change_node, directory, is_on, private_storage};
+use super::{PepError, change_node, directory, is_on, private_storage};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::private_xml;
@@ -24,7 +24,7 @@ pub(super) const LEGACY_ID: &str = "current";
 /// The key of that element in private storage.
 pub(super) const KEY: &str = "{storage:bookmarks}storage";
 
-const TOO_MANY: Refusal = Refusal::full("an account may have 2000 bookmarks; remove some");
+const TOO_MANY: PepError = PepError::full("an account may have 2000 bookmarks; remove some");
 /// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses them.
 const TAGS: usize = 32_768;
 
@@ -140,14 +140,14 @@ impl List {
         cx: &Effects<'_>,
         user: BareJid<'_>,
         storage: &Child<'_>,
-    ) -> Result<Option<Self>, Refusal> {
+    ) -> Result<Option<Self>, PepError> {
         if !storage.is("storage", LEGACY) || !is_on(cx) && directory(cx, user).node(NODE).is_none()
         {
             return Ok(None);
         }
         if storage.declares_prefix() {
-            return Err(Refusal::bad("invalid-payload")
-                .saying("the list of bookmarks must declare no prefix"));
+            return Err(PepError::bad("invalid-payload")
+                .with_text("the list of bookmarks must declare no prefix"));
         }
         let list = Self::read(cx, user, storage);
         if list.is_cut {
@@ -222,9 +222,9 @@ pub(super) fn real_node(name: &str) -> &str {
 }
 
 /// A client that tidies the older node away after it has moved to the newer one would remove the whole list.
-pub(super) fn refuse_legacy(name: &str) -> Result<(), Refusal> {
-    let refusal = Refusal::new(StanzaCondition::NotAllowed)
-        .saying("this node shows the items of urn:xmpp:bookmarks:1; remove them there");
+pub(super) fn refuse_legacy(name: &str) -> Result<(), PepError> {
+    let refusal = PepError::new(StanzaCondition::NotAllowed)
+        .with_text("this node shows the items of urn:xmpp:bookmarks:1; remove them there");
     if name == LEGACY { Err(refusal) } else { Ok(()) }
 }
 
@@ -287,7 +287,7 @@ pub(super) fn legacy_payload(
     router: &Router,
     user: BareJid<'_>,
     reader: &str,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let list = || {
         as_storage(router, user).or_else(|| private_xml::get(router, user, KEY).map(Xml::checked))
     };
@@ -301,9 +301,9 @@ pub(super) fn publish_legacy(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
     payload: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let storage = parsed(payload).filter(|it| it.is("storage", LEGACY));
-    let elements = private_xml::keyed([storage.ok_or(Refusal::bad("invalid-payload"))?])?;
+    let elements = private_xml::keyed([storage.ok_or(PepError::bad("invalid-payload"))?])?;
     Ok(private_storage::put(cx, user, elements)?)
 }
 
@@ -314,12 +314,12 @@ pub(super) fn check(
     name: &str,
     id: &str,
     payload: &Child<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let all = items(cx, user);
     if name != NODE {
         Ok(())
     } else if payload.name != "conference" {
-        Err(Refusal::bad("invalid-payload"))
+        Err(PepError::bad("invalid-payload"))
     } else if all.len() >= ITEMS.into() && all.iter().all(|it| it.id != id) {
         Err(TOO_MANY)
     } else {
@@ -333,11 +333,11 @@ fn check_tags<'a>(
     cx: &Effects<'_>,
     user: BareJid<'_>,
     new: impl Iterator<Item = &'a str>,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let tags = |text: &str| memchr::memchr2_iter(b'<', b'=', text.as_bytes()).count();
     let old = items(cx, user).iter().filter_map(Item::inline).map(tags);
     match cx.sender().is_some() && new.map(tags).sum::<usize>() > TAGS.max(old.sum()) {
-        true => Err(Refusal::full(
+        true => Err(PepError::full(
             "the bookmarks of an account may have 32768 XML tags and attributes; remove some extensions",
         )),
         false => Ok(()),

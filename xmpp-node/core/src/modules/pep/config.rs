@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::directory::ITEMS;
-use super::{Refusal, bookmarks};
+use super::{PepError, bookmarks};
 use crate::data_form::{DataForm, Field};
 use crate::modules::roster::items::GROUPS;
 use crate::tag::Child;
@@ -124,7 +124,7 @@ impl Config {
         name: &str,
         parent: Option<&Child<'_>>,
         is_precondition: bool,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, PepError> {
         let mut new = self.clone();
         let form = parent.and_then(|it| it.child("x"));
         let form = form.filter(|it| it.value("type").as_deref() != Some("cancel"));
@@ -133,14 +133,14 @@ impl Config {
             let values = field.children().filter(|it| it.name == "value");
             let values: Vec<String> = values.map(|it| it.text()).collect();
             if !new.set(&field.value("var").unwrap_or_default(), values)? && is_precondition {
-                return Err(Refusal::unacceptable(
+                return Err(PepError::unacceptable(
                     "the options have a field that the node's form lacks",
                 ));
             }
         }
         if name == bookmarks::NODE {
             if new.access != Access::Whitelist || !new.persists {
-                return Err(Refusal::unacceptable(
+                return Err(PepError::unacceptable(
                     "bookmarks need the access model whitelist, and persistent items",
                 ));
             }
@@ -154,7 +154,7 @@ impl Config {
     pub(super) fn imported(
         name: &str,
         fields: &BTreeMap<String, Vec<String>>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, PepError> {
         let mut new = Self::for_node(name);
         // Bookmarks have the same settings here, whatever a client has asked for there.
         for (var, values) in fields
@@ -167,9 +167,9 @@ impl Config {
     }
 
     /// Returns whether the field is known.
-    fn set(&mut self, var: &str, mut values: Vec<String>) -> Result<bool, Refusal> {
+    fn set(&mut self, var: &str, mut values: Vec<String>) -> Result<bool, PepError> {
         if values.len() > GROUPS || values.iter().any(|it| it.len() > TEXT_BYTES) {
-            return Err(Refusal::unacceptable(
+            return Err(PepError::unacceptable(
                 "a field has more than 32 values, or one of more than 1023 bytes",
             ));
         }
@@ -177,28 +177,28 @@ impl Config {
         let flag = || match value {
             "1" | "true" => Ok(true),
             "0" | "false" | "" => Ok(false),
-            _ => Err(Refusal::unacceptable(
+            _ => Err(PepError::unacceptable(
                 "a boolean field must be true or false",
             )),
         };
         match var {
             "FORM_TYPE" => {}
             "pubsub#access_model" => {
-                let refusal = Refusal::unacceptable(
+                let refusal = PepError::unacceptable(
                     "pubsub#access_model must be open, presence, roster or whitelist",
                 );
                 self.access = named(&ACCESS, value)
                     .ok_or_else(|| refusal.with("unsupported-access-model"))?;
             }
             "pubsub#send_last_published_item" => {
-                self.send_last = named(&SEND_LAST, value).ok_or(Refusal::unacceptable(
+                self.send_last = named(&SEND_LAST, value).ok_or(PepError::unacceptable(
                     "pubsub#send_last_published_item must be never, on_sub or on_sub_and_presence",
                 ))?;
             }
             "pubsub#max_items" if value == "max" => self.max_items = ITEMS,
             "pubsub#max_items" => {
                 let number = value.parse::<u64>().ok().filter(|it| *it > 0);
-                let number = number.ok_or(Refusal::unacceptable(
+                let number = number.ok_or(PepError::unacceptable(
                     "pubsub#max_items must be max, or a number from 1 on",
                 ))?;
                 self.max_items = number.min(ITEMS.into()) as u16;

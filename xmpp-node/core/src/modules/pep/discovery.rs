@@ -3,7 +3,7 @@
 //! A stranger gets the same answer whether or not the user exists, apart from the nodes that the user has opened to all.
 
 use super::access::{may_read, readable};
-use super::{PUBSUB, Refusal, Request, VCARD, bookmarks, directory};
+use super::{PUBSUB, PepError, Request, VCARD, bookmarks, directory};
 use crate::modules::disco::{features, identity};
 use crate::ns;
 use crate::router::Effects;
@@ -55,7 +55,7 @@ pub(super) const FEATURES: &[&str] = &[
 pub(super) fn describe(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
-) -> Option<Result<Xml, Refusal>> {
+) -> Option<Result<Xml, PepError>> {
     let (owner, reader, namespace) = (request.owner, request.from.as_str(), request.iq.request.2);
     let name = request.payload.value("node").filter(|it| !it.is_empty());
     if request.is_of_owner() {

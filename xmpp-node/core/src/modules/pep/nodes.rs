@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use super::config::Config;
 use super::notifications::notify;
 use super::publishing::{check_growth, remove_items, settings_growth};
-use super::{OWNER, Refusal, Request, THIS, avatar, bookmarks, directory, existing, subscriptions};
+use super::{
+    OWNER, PepError, Request, THIS, avatar, bookmarks, directory, existing, subscriptions,
+};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::roster;
@@ -17,7 +19,7 @@ pub(super) fn create(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
     name: &str,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let name = bookmarks::real_node(name);
     if directory(cx, request.owner).node(name).is_some() {
         return Err(StanzaCondition::Conflict.into());
@@ -34,7 +36,7 @@ pub(super) fn show_default() -> Xml {
         .child(element("default").child(form))
 }
 
-pub(super) fn show(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xml, Refusal> {
+pub(super) fn show(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xml, PepError> {
     let config = &existing(router, owner, bookmarks::real_node(name))?.config;
     let contacts = roster::contacts(router, owner, |_, it| !it.groups.is_empty());
     let groups = contacts
@@ -52,7 +54,7 @@ pub(super) fn configure(
     owner: BareJid<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let name = bookmarks::real_node(name);
     let old = &existing(cx, owner, name)?.config;
     action.child("x").ok_or(StanzaCondition::BadRequest)?;
@@ -65,7 +67,7 @@ fn set_config(
     owner: BareJid<'_>,
     name: &str,
     config: Config,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     check_growth(
         cx,
         owner,
@@ -81,11 +83,15 @@ fn set_config(
     Ok(Xml::default())
 }
 
-pub(super) fn purge(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str) -> Result<Xml, Refusal> {
+pub(super) fn purge(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str) -> Result<Xml, PepError> {
     empty(cx, owner, name, Some("purge"))
 }
 
-pub(super) fn delete(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str) -> Result<Xml, Refusal> {
+pub(super) fn delete(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    name: &str,
+) -> Result<Xml, PepError> {
     let notifies = existing(cx, owner, bookmarks::real_node(name))?
         .config
         .notifies_delete;
@@ -102,7 +108,7 @@ fn empty(
     owner: BareJid<'_>,
     name: &str,
     event: Option<&'static str>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     bookmarks::refuse_legacy(name)?;
     existing(cx, owner, name)?;
     avatar::watch(cx, owner, name, |cx| {

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::access::{may_read, readable};
 use super::config::SendLast;
 use super::reading::{Rows, send_last};
-use super::{Refusal, bookmarks, directory, is_on, subscriptions};
+use super::{PepError, bookmarks, directory, is_on, subscriptions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{caps, presence, roster};
@@ -157,7 +157,7 @@ pub(super) fn last_item(
     name: &str,
     reader: &str,
     rows: &mut Rows<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let event = element("event").ns(EVENT);
     if name == bookmarks::LEGACY {
         let storage = bookmarks::legacy_payload(router, owner, reader)?;

@@ -7,7 +7,7 @@ use super::directory::{
     Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
 };
 use super::notifications::{notify, published, retracted};
-use super::{PUBSUB, Refusal, Request, THIS, avatar, bookmarks, change_node, directory, existing};
+use super::{PUBSUB, PepError, Request, THIS, avatar, bookmarks, change_node, directory, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
@@ -25,20 +25,20 @@ pub(super) fn publish(
     request: &Request<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let owner = request.owner;
     let item = only(action, "item-required")?;
     let payload = only(&item, "payload-required")?;
     if item.name != "item" {
-        return Err(Refusal::bad("item-required"));
+        return Err(PepError::bad("item-required"));
     }
     let config = preconditions(cx, request, bookmarks::real_node(name))?;
     let id = match item.value("id").filter(|it| !it.is_empty()) {
         _ if name == bookmarks::LEGACY => bookmarks::LEGACY_ID.to_owned(),
         Some(id) => id.into_owned(),
         None if name == bookmarks::NODE => {
-            return Err(Refusal::bad("item-required")
-                .saying("the id of a bookmark must be the JID of its room"));
+            return Err(PepError::bad("item-required")
+                .with_text("the id of a bookmark must be the JID of its room"));
         }
         None => {
             let (index, offset) = cx.reserve(1);
@@ -71,7 +71,7 @@ pub(super) fn publish(
 }
 
 /// The settings of the node, which must be as the publish-options say, and follow from them if the node is new (XEP-0060, 7.1.5).
-fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<Config, Refusal> {
+fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<Config, PepError> {
     let old = directory(router, request.owner)
         .node(name)
         .map(|it| &it.config);
@@ -79,10 +79,10 @@ fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<C
     let options = request.payload.child("publish-options");
     let wanted = base
         .changed(name, options.as_ref(), true)
-        .map_err(Refusal::as_precondition)?;
+        .map_err(PepError::as_precondition)?;
     if old.is_some_and(|old| *old != wanted) {
         return Err(
-            Refusal::unacceptable("the node has other settings; configure it first")
+            PepError::unacceptable("the node has other settings; configure it first")
                 .as_precondition(),
         );
     }
@@ -94,14 +94,14 @@ pub(super) fn retract(
     owner: BareJid<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     bookmarks::refuse_legacy(name)?;
     let node = existing(cx, owner, name)?;
     let ids = action.children().map(|it| it.value("id").map(String::from));
     let ids = ids
         .collect::<Option<BTreeSet<String>>>()
         .filter(|it| !it.is_empty());
-    let ids = ids.ok_or(Refusal::bad("item-required"))?;
+    let ids = ids.ok_or(PepError::bad("item-required"))?;
     if node.items.iter().filter(|it| ids.contains(&it.id)).count() < ids.len() {
         return Err(StanzaCondition::ItemNotFound.into());
     }
@@ -128,17 +128,17 @@ pub(super) fn check_space(
     (name, config): (&str, &Config),
     id: &str,
     text: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let all = directory(cx, owner);
     let is_inline = is_inline(all, name, text);
     if id.len() > NAME_BYTES {
-        return Err(Refusal::unacceptable(
+        return Err(PepError::unacceptable(
             "the id of an item may have 1023 bytes",
         ));
     }
     if is_inline && text.len() > READ_BYTES {
         return Err(
-            Refusal::unacceptable("an item of this node may have 16 KiB").with("payload-too-big"),
+            PepError::unacceptable("an item of this node may have 16 KiB").with("payload-too-big"),
         );
     }
     let displaced = all.node(name).and_then(|node| {
@@ -156,9 +156,9 @@ pub(super) fn check_space(
     } else if all.stored_bytes() - displaced.map_or(0, Item::stored_bytes) + text.len() as u64
         > STORED_BYTES
     {
-        Err(Refusal::USER_FULL)
+        Err(PepError::USER_FULL)
     } else {
-        store::claim(cx, text.len(), priority(name)).map_err(|_| Refusal::no_space(cx))
+        store::claim(cx, text.len(), priority(name)).map_err(|_| PepError::no_space(cx))
     }
 }
 
@@ -184,24 +184,24 @@ pub(super) fn check_growth(
     owner: BareJid<'_>,
     name: &str,
     mut growth: u64,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let all = directory(cx, owner);
     if all.node(name).is_none() {
         if name.len() > NAME_BYTES {
-            return Err(Refusal::unacceptable(
+            return Err(PepError::unacceptable(
                 "the name of a node may have 1023 bytes",
             ));
         }
         if all.nodes().count() >= NODES {
-            return Err(Refusal::USER_FULL.with("max-nodes-exceeded"));
+            return Err(PepError::USER_FULL.with("max-nodes-exceeded"));
         }
         growth += Node::new(name).size(name);
     }
     if growth > 0 && all.memory_bytes() + growth > MEMORY_BYTES {
-        Err(Refusal::USER_FULL)
+        Err(PepError::USER_FULL)
     } else if growth > 0 {
         cx.claim(THIS, &Party::User(owner.to_jid()), growth, priority(name))
-            .map_err(|_| Refusal::no_space(cx))
+            .map_err(|_| PepError::no_space(cx))
     } else {
         Ok(())
     }
@@ -276,15 +276,13 @@ fn is_inline(all: &Directory, name: &str, text: &str) -> bool {
 }
 
 /// The one child of an element.
-fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, Refusal> {
+fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepError> {
     let mut children = parent.children();
     match (children.next(), children.next()) {
         (Some(child), None) => Ok(child),
-        (None, _) => Err(Refusal::bad(if_none)),
-        (Some(_), Some(_)) => {
-            Err(Refusal::bad("invalid-payload")
-                .saying("publish one item with one element at a time"))
-        }
+        (None, _) => Err(PepError::bad(if_none)),
+        (Some(_), Some(_)) => Err(PepError::bad("invalid-payload")
+            .with_text("publish one item with one element at a time")),
     }
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::access::{STRANGER, readable};
 use super::directory::{Item, Node, Payload};
 use super::notifications::{last_item, message};
-use super::{PUBSUB, Refusal, bookmarks, directory, rooms, vcard};
+use super::{PUBSUB, PepError, bookmarks, directory, rooms, vcard};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
@@ -149,15 +149,15 @@ fn attempt(
     }
     match rows.query() {
         query if asked == Some(&query) => {
-            let lost = Refusal::new(StanzaCondition::ItemNotFound);
-            lost.saying("the store has lost this item; its owner must publish it again")
+            let lost = PepError::new(StanzaCondition::ItemNotFound);
+            lost.with_text("the store has lost this item; its owner must publish it again")
                 .answer(request)
         }
         query => store::look_up(cx, session, request, query),
     }
 }
 
-fn answer(router: &Router, request: &RoutedStanza, rows: &mut Rows<'_>) -> Result<Xml, Refusal> {
+fn answer(router: &Router, request: &RoutedStanza, rows: &mut Rows<'_>) -> Result<Xml, PepError> {
     let to = request.to().and_then(|it| Jid::from_normalized(&it).ok());
     let (to, from) = to.zip(request.from()).ok_or(StanzaCondition::BadRequest)?;
     let (entity, payload) = to
@@ -191,7 +191,7 @@ fn items(
     reader: &str,
     pubsub: &Child<'_>,
     rows: &mut Rows<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let action = pubsub.child("items").ok_or(StanzaCondition::BadRequest)?;
     let name = action.value("node").unwrap_or_default();
     let list = element("items").attr("node", &name);
@@ -223,7 +223,7 @@ fn items(
 }
 
 /// The items that a request names, or the newest so many of them.
-fn chosen<'a>(node: &'a Node, action: &Child<'_>) -> Result<Vec<&'a Item>, Refusal> {
+fn chosen<'a>(node: &'a Node, action: &Child<'_>) -> Result<Vec<&'a Item>, PepError> {
     let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
     let items = node
         .items
@@ -236,7 +236,7 @@ fn chosen<'a>(node: &'a Node, action: &Child<'_>) -> Result<Vec<&'a Item>, Refus
 
 /// The items that one lookup can bring, and the element that says which these are (XEP-0059). A plain request gets the newest ones,
 /// and no such element if it gets all.
-fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>, Xml), Refusal> {
+fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>, Xml), PepError> {
     let text = |name: &str| set?.text_of(name);
     let place = |id: String| {
         all.iter()
@@ -282,8 +282,8 @@ fn fitting<'a>(items: impl Iterator<Item = &'a Item>) -> usize {
 }
 
 /// A limit of a request, which may have none.
-fn number(text: Option<&str>) -> Result<usize, Refusal> {
+fn number(text: Option<&str>) -> Result<usize, PepError> {
     let refusal =
-        Refusal::new(StanzaCondition::BadRequest).saying("the most items must be a number");
+        PepError::new(StanzaCondition::BadRequest).with_text("the most items must be a number");
     text.map_or(Ok(usize::MAX), |it| it.trim().parse().map_err(|_| refusal))
 }

@@ -10,16 +10,16 @@ const ERRORS: &str = "http://jabber.org/protocol/pubsub#errors";
 
 /// Why a request fails.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Refusal {
+pub(super) struct PepError {
     pub(super) condition: StanzaCondition,
     /// The condition of publish-subscribe, and the feature that it names.
     detail: Option<(&'static str, Option<&'static str>)>,
     pub(super) text: Option<&'static str>,
 }
 
-impl Refusal {
+impl PepError {
     pub(super) const ANONYMOUS: Self =
-        Self::new(StanzaCondition::NotAllowed).saying("anonymous users cannot store anything");
+        Self::new(StanzaCondition::NotAllowed).with_text("anonymous users cannot store anything");
     pub(super) const NO_INSTANT_NODES: Self =
         Self::new(StanzaCondition::NotAcceptable).with("nodeid-required");
     pub(super) const NO_OPTIONS: Self = Self::unsupported("subscription-options");
@@ -48,11 +48,11 @@ impl Refusal {
     }
 
     pub(super) const fn full(text: &'static str) -> Self {
-        Self::new(StanzaCondition::ResourceConstraint).saying(text)
+        Self::new(StanzaCondition::ResourceConstraint).with_text(text)
     }
 
     pub(super) const fn unacceptable(text: &'static str) -> Self {
-        Self::new(StanzaCondition::NotAcceptable).saying(text)
+        Self::new(StanzaCondition::NotAcceptable).with_text(text)
     }
 
     pub(super) const fn unsupported(feature: &'static str) -> Self {
@@ -67,7 +67,7 @@ impl Refusal {
         self
     }
 
-    pub(super) const fn saying(mut self, text: &'static str) -> Self {
+    pub(super) const fn with_text(mut self, text: &'static str) -> Self {
         self.text = Some(text);
         self
     }
@@ -101,7 +101,7 @@ impl Refusal {
     }
 }
 
-impl From<StanzaCondition> for Refusal {
+impl From<StanzaCondition> for PepError {
     fn from(condition: StanzaCondition) -> Self {
         Self::new(condition)
     }

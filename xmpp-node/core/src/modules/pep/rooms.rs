@@ -6,7 +6,7 @@ use super::directory::Payload;
 use super::publishing::{detached, put_row};
 use super::reading::{self, Rows};
 use super::vcard::{Photo, VCARD};
-use super::{ENTRY_BYTES, PUBSUB, Refusal, THIS, avatar, is_on};
+use super::{ENTRY_BYTES, PUBSUB, PepError, THIS, avatar, is_on};
 use crate::data_form::Field;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -45,7 +45,7 @@ pub(super) fn ask_room(
         (Some("get"), Some(("vCard", _))) => Ok(reading::begin(cx, sender, stanza)),
         (Some("set"), Some(("vCard", _))) if is_owner => set(cx, room, stanza).map(Outcome::Result),
         (_, Some(("vCard", _))) => Err(StanzaCondition::Forbidden.into()),
-        _ => Err(Refusal::new(StanzaCondition::BadRequest)),
+        _ => Err(PepError::new(StanzaCondition::BadRequest)),
     };
     done.unwrap_or_else(|refusal| refusal.answer(stanza))
 }
@@ -77,7 +77,7 @@ pub(super) fn card(router: &Router, room: BareJid<'_>, rows: &mut Rows<'_>) -> X
     }
 }
 
-fn set(cx: &mut Effects<'_>, room: BareJid<'_>, stanza: &RoutedStanza) -> Result<Xml, Refusal> {
+fn set(cx: &mut Effects<'_>, room: BareJid<'_>, stanza: &RoutedStanza) -> Result<Xml, PepError> {
     let card = stanza
         .children()
         .next()
@@ -103,7 +103,7 @@ pub(super) fn store_card(
     room: BareJid<'_>,
     card: &Child<'_>,
     text: &str,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let hash = Photo::of(card)?.map(|it| it.hash).unwrap_or_default();
     let is_empty = card.children().next().is_none();
     let has_place = cx.state(THIS).rooms.contains_key(room.as_str())
@@ -111,7 +111,7 @@ pub(super) fn store_card(
             .claim(THIS, cx.payer(), ENTRY_BYTES, Priority::Normal)
             .is_ok();
     if !(is_empty || has_place && store::claim(cx, text.len(), Priority::Normal).is_ok()) {
-        return Err(Refusal::no_space(cx));
+        return Err(PepError::no_space(cx));
     }
     let is_new = erase(cx, room).map(|it| it.hash).unwrap_or_default() != hash;
     let presence = presence(room, &hash);

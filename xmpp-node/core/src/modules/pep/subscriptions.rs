@@ -9,7 +9,7 @@ use super::config::SendLast;
 use super::directory::{Directory, Node, bare, entry_size};
 use super::publishing::check_growth;
 use super::reading::send_last;
-use super::{OWNER, PUBSUB, Refusal, Request, THIS, change_node, directory, existing};
+use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::muc;
@@ -27,18 +27,18 @@ pub(super) fn subscribe(
     request: &Request<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let (owner, from) = (request.owner, request.from);
-    let jid = own_jid(request, action).ok_or(Refusal::bad("invalid-jid"))?;
+    let jid = own_jid(request, action).ok_or(PepError::bad("invalid-jid"))?;
     if cx.is_temporary(request.iq.sender) {
-        return Err(Refusal::ANONYMOUS);
+        return Err(PepError::ANONYMOUS);
     }
     let node = readable(cx, owner, name, from.as_str())?;
     let sends_last = node.config.notifies && node.config.send_last != SendLast::Never;
     if !node.subscribers.contains(&jid) {
         let size = entry_size(jid.len());
         if directory(cx, owner).subscriber_bytes() + size > SUBSCRIBER_BYTES {
-            return Err(Refusal::full("this account has too many subscribers")
+            return Err(PepError::full("this account has too many subscribers")
                 .with("too-many-subscriptions"));
         }
         // Anybody can subscribe to the open nodes of all, and must leave space for their keys.
@@ -47,7 +47,7 @@ pub(super) fn subscribe(
             size + cx.budget(THIS).limit / 4,
         );
         if cx.claim(THIS, &party, bytes, Priority::Optional).is_err() {
-            return Err(Refusal::no_space(cx));
+            return Err(PepError::no_space(cx));
         }
         change_node(cx, owner, name, |Node { subscribers, .. }| {
             let mut own =
@@ -77,12 +77,12 @@ pub(super) fn unsubscribe(
     request: &Request<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let jid = own_jid(request, action).ok_or(StanzaCondition::Forbidden)?;
     let node = directory(cx, request.owner).node(name);
     if !node.is_some_and(|it| it.subscribers.contains(&jid)) {
         readable(cx, request.owner, name, request.from.as_str())?;
-        return Err(Refusal::new(StanzaCondition::UnexpectedRequest).with("not-subscribed"));
+        return Err(PepError::new(StanzaCondition::UnexpectedRequest).with("not-subscribed"));
     }
     change_node(cx, request.owner, name, |node| {
         node.subscribers.retain(|it| *it != jid)
@@ -157,7 +157,7 @@ pub(super) fn list_own_affiliations(router: &Router, request: &Request<'_>, name
         .child(element("affiliations").children(all))
 }
 
-pub(super) fn list(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xml, Refusal> {
+pub(super) fn list(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xml, PepError> {
     let all = existing(router, owner, name)?
         .subscribers
         .iter()
@@ -173,13 +173,13 @@ pub(super) fn end(
     owner: BareJid<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     existing(cx, owner, name)?;
     let ends = |it: &Child<'_>| it.value("subscription").as_deref() == Some("none");
     let jids = action
         .children()
         .map(|it| it.value("jid").filter(|_| ends(&it)));
-    let jids: BTreeSet<_> = jids.collect::<Option<_>>().ok_or(Refusal::unacceptable(
+    let jids: BTreeSet<_> = jids.collect::<Option<_>>().ok_or(PepError::unacceptable(
         "an owner can only set the subscription of a JID to none",
     ))?;
     change_node(cx, owner, name, |node| {
@@ -193,7 +193,7 @@ pub(super) fn list_affiliations(
     router: &Router,
     owner: BareJid<'_>,
     name: &str,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let others = existing(router, owner, name)?
         .affiliations
         .iter()
@@ -215,12 +215,12 @@ pub(super) fn affiliate(
     owner: BareJid<'_>,
     name: &str,
     action: &Child<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let old = &existing(cx, owner, name)?.affiliations;
     let mut changes = BTreeMap::new();
     for change in action.children() {
         let jid = change.value("jid").and_then(|it| muc::bare_address(&it));
-        let jid = jid.ok_or(Refusal::bad("invalid-jid"))?;
+        let jid = jid.ok_or(PepError::bad("invalid-jid"))?;
         let new = match (
             jid.as_str() == owner.as_str(),
             change.value("affiliation").as_deref(),
@@ -230,7 +230,7 @@ pub(super) fn affiliate(
             (false, Some("outcast")) => Some(false),
             (false, Some("none")) => None,
             _ => {
-                return Err(Refusal::unacceptable(
+                return Err(PepError::unacceptable(
                     "the account is the only owner, and others can be member, outcast or none",
                 ));
             }

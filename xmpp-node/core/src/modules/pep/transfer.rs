@@ -10,7 +10,7 @@ use super::publishing::{
     INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
 };
 use super::{
-    Refusal, VCARD, avatar, bookmarks, change_node, directory, private_storage, rooms,
+    PepError, VCARD, avatar, bookmarks, change_node, directory, private_storage, rooms,
     subscriptions, vcard,
 };
 use crate::jid::BareJid;
@@ -94,8 +94,8 @@ impl PepNode {
     }
 }
 
-impl From<Refusal> for ConfigureError {
-    fn from(_: Refusal) -> Self {
+impl From<PepError> for ConfigureError {
+    fn from(_: PepError) -> Self {
         Self::Full
     }
 }

@@ -12,7 +12,7 @@ use super::config::Config;
 use super::directory::bare;
 use super::publishing::{check_space, detached, put, remove_items};
 use super::reading::Rows;
-use super::{Refusal, Request, avatar, directory};
+use super::{PepError, Request, avatar, directory};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::router::{Effects, Router};
@@ -34,7 +34,7 @@ pub(super) struct Photo {
 
 impl Photo {
     /// The first picture that a vCard contains.
-    pub(super) fn of(card: &Child<'_>) -> Result<Option<Self>, Refusal> {
+    pub(super) fn of(card: &Child<'_>) -> Result<Option<Self>, PepError> {
         let Some(photo) = card.children().find(is_picture) else {
             return Ok(None);
         };
@@ -43,8 +43,8 @@ impl Photo {
             .unwrap_or_default()
             .split_ascii_whitespace()
             .collect();
-        let refusal =
-            Refusal::new(StanzaCondition::BadRequest).saying("the BINVAL of PHOTO must be Base64");
+        let refusal = PepError::new(StanzaCondition::BadRequest)
+            .with_text("the BINVAL of PHOTO must be Base64");
         let bytes = BASE64_STANDARD.decode(&base64).map_err(|_| refusal)?;
         let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, &bytes);
         let media_type = photo.text_of("TYPE").map(|it| it.trim().to_owned());
@@ -69,7 +69,7 @@ fn is_picture(child: &Child<'_>) -> bool {
     child.name == "PHOTO" && child.child("EXTVAL").is_none()
 }
 
-pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, Refusal> {
+pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, PepError> {
     request.require_owner(cx)?;
     let whole = detached(request.payload, &[checked(&request.iq.stanza.bytes)]);
     let card = parsed(&whole).ok_or(StanzaCondition::BadRequest)?;
@@ -77,10 +77,10 @@ pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, Re
 }
 
 /// The photo of a vCard, and the vCard without it.
-pub(super) fn split(card: &Child<'_>) -> Result<(Option<Photo>, String), Refusal> {
+pub(super) fn split(card: &Child<'_>) -> Result<(Option<Photo>, String), PepError> {
     let text = rebuilt(card, |it| !is_picture(it), "");
     if text.len() > CARD_BYTES {
-        return Err(Refusal::unacceptable(
+        return Err(PepError::unacceptable(
             "a vCard may have 128 KiB beside its photo",
         ));
     }
@@ -93,7 +93,7 @@ pub(super) fn store(
     owner: BareJid<'_>,
     card: &Child<'_>,
     is_whole: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), PepError> {
     let (photo, text) = split(card)?;
     let config = Config::for_node("");
     check_space(cx, owner, ("", &config), "", &text)?;
@@ -120,7 +120,7 @@ pub(super) fn get(
     owner: BareJid<'_>,
     reader: &str,
     rows: &mut Rows<'_>,
-) -> Result<Xml, Refusal> {
+) -> Result<Xml, PepError> {
     let all = directory(router, owner);
     let card = all.node("").and_then(|it| it.items.last());
     let card = card.map(|it| rows.text(all.collection(), &it.payload));

@@ -1,7 +1,7 @@
 //! Decides when an app server is notified.
 
 use super::registration::{Registration, Unconfirmed};
-use super::{INTERVAL, PATIENCE, THIS, change, find, is_on, of};
+use super::{ACK_TIMEOUT, INTERVAL, THIS, change, find, is_on, of};
 use crate::jid::{BareJid, Jid};
 use crate::modules::{accounts, muc};
 use crate::ns;
@@ -76,7 +76,7 @@ fn arrive(cx: &mut Effects<'_>, number: u64) {
     let position = session.map(|(id, it)| (id, it.queue.end()));
     let is_attached = session.is_some_and(|(_, it)| it.attached.is_some());
     let time = if is_attached {
-        cx.now() + PATIENCE
+        cx.now() + ACK_TIMEOUT
     } else {
         registration.notified + INTERVAL
     };
@@ -110,7 +110,7 @@ pub(super) fn review(cx: &mut Effects<'_>, number: u64) {
     };
     match (has(oldest), has(newest)) {
         (false, _) => send(cx, number),
-        (true, false) => wait(cx, number, cx.now() + PATIENCE, newest),
+        (true, false) => wait(cx, number, cx.now() + ACK_TIMEOUT, newest),
         (true, true) => change(cx, number, |it| it.unconfirmed = None),
     }
 }

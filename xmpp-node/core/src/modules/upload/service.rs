@@ -24,7 +24,7 @@ const REQUEST_BYTES: usize = 8 << 10;
 const ROW_BYTES: u64 = 256;
 
 /// The condition, the text and the further element of an error.
-struct Refusal(StanzaCondition, &'static str, Xml);
+struct SlotError(StanzaCondition, &'static str, Xml);
 
 /// The service that a domain of users lists in service discovery.
 pub(super) fn listed(router: &Router, domain: &str) -> Option<String> {
@@ -57,7 +57,7 @@ pub(super) fn answer(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
         ("query", ns::DISCO_ITEMS) => Outcome::Result(element("query").ns(ns::DISCO_ITEMS).empty()),
         ("request", NS) => {
             let settings = settings.clone();
-            request(cx, envelope, &settings).unwrap_or_else(|Refusal(condition, text, more)| {
+            request(cx, envelope, &settings).unwrap_or_else(|SlotError(condition, text, more)| {
                 let text = cx.error_text(condition, Some(text));
                 let error = stanza.error_reply_with(condition, text.as_deref(), &more);
                 error.map_or(Outcome::Discarded, Outcome::Bounce)
@@ -80,8 +80,8 @@ fn request(
     cx: &mut Effects<'_>,
     envelope: &Envelope<'_>,
     settings: &Settings,
-) -> Result<Outcome, Refusal> {
-    let refusal = |condition, text| Refusal(condition, text, Xml::default());
+) -> Result<Outcome, SlotError> {
+    let refusal = |condition, text| SlotError(condition, text, Xml::default());
     let forbidden = || {
         refusal(
             StanzaCondition::Forbidden,
@@ -111,7 +111,7 @@ fn request(
             .ns(NS)
             .attr("stamp", tomorrow.unwrap_or(jiff::Timestamp::MAX));
         let text = "you have reached your quota for today";
-        return Err(Refusal(
+        return Err(SlotError(
             StanzaCondition::ResourceConstraint,
             text,
             retry.empty(),
@@ -138,8 +138,8 @@ fn request(
     Ok(slots::grant(cx, envelope, user, file, head))
 }
 
-fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, Refusal> {
-    let bad = |text| Refusal(StanzaCondition::BadRequest, text, Xml::default());
+fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, SlotError> {
+    let bad = |text| SlotError(StanzaCondition::BadRequest, text, Xml::default());
     if stanza.bytes.len() > REQUEST_BYTES {
         return Err(bad("the request must have at most 8 KiB"));
     }
@@ -156,7 +156,7 @@ fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, Refusal> {
     if size > settings.file_bytes.into() {
         let most = element("max-file-size").text(settings.file_bytes);
         let more = element("file-too-large").ns(NS).child(most);
-        return Err(Refusal(
+        return Err(SlotError(
             StanzaCondition::NotAcceptable,
             "the file is too large",
             more,

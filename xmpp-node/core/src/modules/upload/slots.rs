@@ -1,6 +1,6 @@
 //! Slots, from their grant until the file is whole, the URL for the bucket is signed, or they expire.
 //!
-//! Bounds: [`USER_SLOTS`], [`ATTEMPTS`], [`SLOT_SECONDS`] and [`LONGEST`].
+//! Bounds: [`USER_SLOTS`], [`ATTEMPTS`], [`SLOT_SECONDS`] and [`MAX_DURATION`].
 
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ pub const ATTEMPTS: u8 = 15;
 /// The most slots of one user. Clients ask for those of a whole album at once.
 pub(super) const USER_SLOTS: usize = 128;
 /// The longest life of a slot, in milliseconds. It must end before its day expires.
-const LONGEST: u64 = 6 * 3_600_000;
+const MAX_DURATION: u64 = 6 * 3_600_000;
 /// How long a request waits for its signature, in milliseconds.
 const SIGNING: u64 = 20_000;
 /// The time between two searches for expired slots, in milliseconds.
@@ -53,7 +53,7 @@ impl Slot {
         self.until = self
             .until
             .max(now + SLOT_SECONDS * 1000)
-            .min(file.time + LONGEST);
+            .min(file.time + MAX_DURATION);
     }
 
     fn reply(
