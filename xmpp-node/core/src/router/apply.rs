@@ -202,7 +202,7 @@ impl Router {
                 observer.end(self, context.traffic);
             }
             if !commands.is_empty() {
-                return Err(Malformed("chunk has a tail").into());
+                return Err(Malformed("chunk has trailing bytes").into());
             }
             if self.is_current(at)
                 && let Some(node) = self.nodes.get_mut(&at.node)
@@ -547,7 +547,7 @@ impl Router {
             context.offset += 1;
         }
         if !packed.is_empty() {
-            return Err(Malformed("stanzas have a tail"));
+            return Err(Malformed("stanzas have trailing bytes"));
         }
         context.events.push(ApplyEvent::Session(session));
         Ok(())

@@ -7,38 +7,38 @@ use crate::error::StanzaCondition;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigureError {
     /// The name exists already.
-    #[error("it exists already")]
+    #[error("the name already exists")]
     Exists,
     /// The name does not exist.
-    #[error("there is nothing of that name")]
+    #[error("the name was not found")]
     Unknown,
     /// The generation to be replaced is not the current one.
-    #[error("it was changed by somebody else meanwhile")]
+    #[error("another request changed the object at the same time")]
     Changed,
     /// The bridge has as many valid secrets as a bridge may have. One of them must be retired
     /// first.
-    #[error("two secrets are valid already")]
+    #[error("the bridge already has two valid secrets")]
     Rotating,
     /// The bridge never had a secret of this generation.
     #[error("there is no such secret")]
     UnknownSecret,
     /// The newest secret of a bridge cannot be retired.
-    #[error("it is the newest secret")]
+    #[error("the newest secret cannot be retired")]
     Newest,
     /// The maximum number of bridges or users is reached.
-    #[error("there are as many as there may be")]
+    #[error("the maximum number or size has been reached")]
     Full,
     /// The level of the cluster rises by one step at a time.
-    #[error("the level rises by one step at a time")]
+    #[error("the cluster level can only be raised one step at a time")]
     LevelSkipped,
     /// The level of the cluster does not allow it yet.
-    #[error("the cluster needs a higher level for it")]
+    #[error("this change requires a higher cluster level")]
     LevelTooLow,
     /// The service of a module, or a domain of users, has the name.
-    #[error("chat rooms, another service or users have this domain")]
+    #[error("the domain is already used for users, chat rooms or another service")]
     NameOfService,
     /// More waits than a new limit would allow, or what is to be removed is still needed.
-    #[error("it is in use")]
+    #[error("the object is still in use")]
     InUse,
 }
 

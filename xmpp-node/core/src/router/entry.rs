@@ -121,11 +121,11 @@ impl ChunkHeader {
     pub fn split(bytes: &[u8]) -> Result<(Self, &[u8], &[u8]), Malformed> {
         let (head, rest) = bytes
             .split_at_checked(CHUNK_HEADER)
-            .ok_or(Malformed("chunk header cut short"))?;
+            .ok_or(Malformed("truncated chunk header"))?;
         let len = read_u32(head, 28) as usize;
         let (commands, rest) = rest
             .split_at_checked(len)
-            .ok_or(Malformed("chunk cut short"))?;
+            .ok_or(Malformed("truncated chunk"))?;
         let header = Self {
             node: read_u64(head, 0),
             run: read_u64(head, 8),
@@ -152,12 +152,12 @@ pub fn check_chunk(chunk: &Bytes) -> Result<ChunkHeader, Unreadable> {
                 next_stanza(chunk, &mut raw)?;
             }
             if !raw.is_empty() {
-                return Err(Malformed("stanzas have a tail").into());
+                return Err(Malformed("stanzas have trailing bytes").into());
             }
         }
     }
     if !commands.is_empty() || !rest.is_empty() {
-        return Err(Malformed("chunk has a tail").into());
+        return Err(Malformed("chunk has trailing bytes").into());
     }
     Ok(header)
 }
@@ -191,7 +191,7 @@ pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
 pub(super) fn open_batch(batch: &[u8]) -> Result<(u64, &[u8]), Unreadable> {
     let (head, chunks) = batch
         .split_at_checked(BATCH_HEADER)
-        .ok_or(Malformed("batch header cut short"))?;
+        .ok_or(Malformed("truncated batch header"))?;
     match head[0] {
         VERSION => Ok((read_u64(head, 1), chunks)),
         newer if newer > VERSION => Err(Newer::new("batch version", newer).into()),

@@ -109,7 +109,7 @@ impl Router {
             newer => return Err(invalid(Newer::new("snapshot version", newer))),
         };
         if input.read(&mut [0])? > 0 {
-            return Err(malformed("snapshot has a tail"));
+            return Err(malformed("snapshot has trailing bytes"));
         }
         each_module!(M => router.charge::<M>((0, router.count::<M>())));
         each_module!(M => M::entry_mut(&mut router.modules).holders = router.count_holders::<M>());

@@ -94,15 +94,15 @@ pub(crate) fn next_stanza<'a>(
 ) -> Result<Packed<'a>, Malformed> {
     let (head, rest) = packed
         .split_at_checked(STANZA_HEADER)
-        .ok_or(Malformed("stanza header cut short"))?;
+        .ok_or(Malformed("truncated stanza header"))?;
     let len = read_u32(head, 0) as usize;
     let to_len = u16::from_le_bytes([head[10], head[11]]) as usize;
     let (to, rest) = rest
         .split_at_checked(to_len)
-        .ok_or(Malformed("stanza address cut short"))?;
+        .ok_or(Malformed("truncated stanza address"))?;
     let (text, rest) = rest
         .split_at_checked(len)
-        .ok_or(Malformed("stanza cut short"))?;
+        .ok_or(Malformed("truncated stanza"))?;
     *packed = rest;
     let tag_len = read_u32(head, 4);
     let flags = head[8];

@@ -199,9 +199,10 @@ impl<S, U> Metadata<S, U> {
                 router.jid_named(&name)
             };
             let jid = jid.as_ref().and_then(Jid::entity);
-            router
-                .users
-                .insert(jid.ok_or_else(|| malformed("bad user in snapshot"))?, user);
+            router.users.insert(
+                jid.ok_or_else(|| malformed("invalid user in snapshot"))?,
+                user,
+            );
         }
         build_indices(&mut router.bridges, &router.sessions);
         Ok(router)
@@ -240,7 +241,7 @@ fn read_items(
             Some(read_text(input, head.len())?)
         };
         let item = text.and_then(|text| head.item(text));
-        let item = item.ok_or_else(|| malformed("bad stanza in snapshot"))?;
+        let item = item.ok_or_else(|| malformed("invalid stanza in snapshot"))?;
         texts.extend(
             item.shared_text()
                 .map(|it| (it.place, item.stanza.bytes.clone())),
@@ -252,7 +253,7 @@ fn read_items(
 
 fn read_text(input: &mut dyn Read, len: usize) -> io::Result<Bytes> {
     if len > TEXT_BYTES {
-        return Err(malformed("stanza in snapshot is larger than any can be"));
+        return Err(malformed("stanza in snapshot exceeds the maximum size"));
     }
     let mut text = vec![0; len];
     input.read_exact(&mut text)?;
