@@ -71,6 +71,19 @@ impl DataForm {
         self
     }
 
+    /// Replaces each label of a field or option for which `new` returns another one.
+    pub(crate) fn relabeled(mut self, new: impl Fn(&str) -> Option<&'static str>) -> Self {
+        for field in &mut self.fields {
+            field.label = new(field.label).unwrap_or(field.label);
+            for (_, label) in &mut field.options {
+                if let Some(new) = new(label) {
+                    new.clone_into(label);
+                }
+            }
+        }
+        self
+    }
+
     /// The name and the first value of each field.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &str)> {
         let fields = self.fields.iter();

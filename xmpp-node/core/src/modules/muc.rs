@@ -33,7 +33,7 @@
 //! | `discovery` | what a room, and the domain of the rooms, say of themselves |
 //! | `guards` | what is refused to protect occupants and owners |
 //! | `refusals`, `errors` | errors that a room sends, and those that it gets |
-//! | `legacy` | what was different below level 5 |
+//! | `legacy` | what was different at earlier levels |
 //! | `shares` | who is charged for rooms and occupants |
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!

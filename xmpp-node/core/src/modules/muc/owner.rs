@@ -24,8 +24,7 @@ pub(super) fn show_settings(
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
     let settings = settings_of_own(router, request)?;
-    let form = settings
-        .form(router.level())
+    let form = super::legacy::with_labels(router.level(), settings.form(router.level()))
         .with(router.room_fields(request.room));
     let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
     Ok(Outcome::Result(answer))

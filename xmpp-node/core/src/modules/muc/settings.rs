@@ -122,8 +122,8 @@ type Switch = (
 
 /// Who may send private messages: the value in forms, the label, and the lowest role.
 const WRITERS: [(&str, &str, Option<Role>); 4] = [
-    ("anyone", "All occupants", Some(Role::Visitor)),
-    ("participants", "All who may speak", Some(Role::Participant)),
+    ("anyone", "Anyone", Some(Role::Visitor)),
+    ("participants", "Anyone with Voice", Some(Role::Participant)),
     ("moderators", "Moderators", Some(Role::Moderator)),
     ("none", "Nobody", None),
 ];
@@ -131,38 +131,34 @@ const WRITERS: [(&str, &str, Option<Role>); 4] = [
 /// The roles whose presences can be kept from others: the value in forms, and the label.
 const ROLES: [(Role, &str); 3] = [
     (Role::Moderator, "Moderators"),
-    (Role::Participant, "Others who may speak"),
+    (Role::Participant, "Participants"),
     (Role::Visitor, "Visitors"),
 ];
 
 const SWITCHES: [Switch; 7] = [
-    ("persistentroom", "Keep the room when it is empty", |it| {
+    ("persistentroom", "Make Room Persistent?", |it| {
         &mut it.persistent
     }),
-    ("publicroom", "Show the room in the list of rooms", |it| {
+    ("publicroom", "Make Room Publicly Searchable?", |it| {
         &mut it.public
     }),
-    ("membersonly", "Only members may enter", |it| {
+    ("membersonly", "Make Room Members-Only?", |it| {
         &mut it.members_only
     }),
-    (
-        "moderatedroom",
-        "Only members may speak, and others whom a moderator lets speak",
-        |it| &mut it.moderated,
-    ),
-    (
-        "changesubject",
-        "All who may speak may change the subject",
-        |it| &mut it.open_subject,
-    ),
-    ("allowinvites", "All occupants may invite others", |it| {
-        &mut it.open_invitations
+    ("moderatedroom", "Make Room Moderated?", |it| {
+        &mut it.moderated
     }),
     (
-        "enablelogging",
-        "Tell occupants that somebody logs the room",
-        |it| &mut it.logged,
+        "changesubject",
+        "Allow Occupants to Change Subject?",
+        |it| &mut it.open_subject,
     ),
+    ("allowinvites", "Allow Occupants to Invite Others?", |it| {
+        &mut it.open_invitations
+    }),
+    ("enablelogging", "Enable Public Logging?", |it| {
+        &mut it.logged
+    }),
 ];
 
 impl RoomSettings {
@@ -180,37 +176,38 @@ impl RoomSettings {
             .map(|(name, label, setting)| Field::boolean(var(name), label, *setting(&mut current)));
         // Any number is taken, but XEP-0045 registers the field as a list.
         let sizes: BTreeSet<u32> = SIZES.into_iter().chain([self.most_occupants]).collect();
-        let most = field("maxusers", "list-single", "Most occupants");
+        let most = field("maxusers", "list-single", "Maximum Number of Occupants");
         let most = super::legacy::list_field(level, most.options(sizes.iter().zip(&sizes)));
         let shown = ROLES.iter().filter(|(role, _)| self.shows(*role));
         DataForm::form(ns::MUC_CONFIG, "Configuration of the room")
             .with([
-                field("roomname", "text-single", "Name").value(&self.name),
-                field("roomdesc", "text-single", "Description").value(&self.description),
+                field("roomname", "text-single", "Natural-Language Room Name").value(&self.name),
+                field("roomdesc", "text-single", "Short Description of Room")
+                    .value(&self.description),
             ])
             .with(switches)
             .with([
                 Field::boolean(
                     var("passwordprotectedroom"),
-                    "A password is needed to enter",
+                    "Password Required to Enter?",
                     !self.password.is_empty(),
                 ),
                 field("roomsecret", "text-private", "Password").value(&self.password),
                 most.value(self.most_occupants),
+                field("whois", "list-single", "Who May Discover Real JIDs?")
+                    .value(self.whois())
+                    .options([("moderators", "Moderators"), ("anyone", "Anyone")]),
                 field(
-                    "whois",
+                    "allowpm",
                     "list-single",
-                    "Who sees the real addresses of occupants",
+                    "Roles that May Send Private Messages",
                 )
-                .value(self.whois())
-                .options([("moderators", "Moderators"), ("anyone", "All occupants")]),
-                field("allowpm", "list-single", "Who may send private messages")
-                    .value(self.writers())
-                    .options(WRITERS.map(|(value, label, _)| (value, label))),
+                .value(self.writers())
+                .options(WRITERS.map(|(value, label, _)| (value, label))),
                 field(
                     "presencebroadcast",
                     "list-multi",
-                    "Whose presence all occupants see",
+                    "Roles for which Presence is Broadcasted",
                 )
                 .values(shown.map(|(role, _)| role.as_str()))
                 .options(ROLES.map(|(role, label)| (role.as_str(), label))),

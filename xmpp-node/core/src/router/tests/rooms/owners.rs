@@ -146,3 +146,21 @@ fn only_owners_enter_a_room_that_is_not_configured_yet() {
     place.enter("cat");
     assert!(place.room().occupants.keys().eq(["ann", "bob"]));
 }
+
+#[test]
+fn the_form_has_the_labels_of_xep_0045_from_level_6() {
+    let get = format!("<query xmlns='{}'/>", ns::MUC_OWNER);
+    for (level, labels) in [
+        (Level::V0_3, ["Most occupants", "All who may speak"]),
+        (
+            Level::V0_4,
+            ["Maximum Number of Occupants", "Anyone with Voice"],
+        ),
+    ] {
+        let mut place = Place::with_room(&["ann"]).at_level(level);
+        let form = place.answer("ann", "get", ROOM, &get);
+        for label in labels {
+            assert!(form.contains(&format!("label='{label}'")), "{form}");
+        }
+    }
+}
