@@ -61,7 +61,7 @@ impl Node {
                     ErrorCode::UnknownUser,
                     format!("name: this node has no web account {name}"),
                 )
-                .with_fix("`xmpp web list` shows the accounts, and `xmpp web passwd` adds one")
+                .with_fix("`xmpp web list` shows the accounts, and `xmpp web add` adds one")
             })?,
         };
         let sealed = key
