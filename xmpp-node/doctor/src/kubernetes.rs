@@ -6,64 +6,70 @@ use crate::Finding;
 #[must_use]
 pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
     let subject = finding.object.rsplit(' ').next().unwrap_or_default();
-    let top = format!("`kubectl exec {name}-0 -- xmpp abuse top` shows who uses it");
+    let top = format!("`kubectl exec {name}-0 -- xmpp abuse top` shows the heaviest users");
     let fix = match finding.code.as_str() {
         "wrong_secret" => format!(
-            "give the bridge the secret that `kubectl xmpp bridge secret {name} {subject} --reveal` shows"
+            "configure the bridge with the secret shown by `kubectl xmpp bridge secret {name} {subject} --reveal`"
         ),
         "wrong_certificate" => {
-            format!("give {subject} a certificate of the CA that spec.tls.bridgeCA names, for its address")
+            format!("give {subject} a certificate for its address, issued by the CA in spec.tls.bridgeCA")
         }
         "unknown_bridge" => {
             format!("add {subject} to spec.bridges of XmppCluster {name}, or correct the name in the bridge")
         }
-        "member_unreachable" => format!("kubectl describe pod {subject}; the operator replaces what it can"),
+        "member_unreachable" => format!("kubectl describe pod {subject}; the operator repairs the member automatically where possible"),
         "quorum_lost" | "not_ready" | "member_not_ready" | "not_a_member" | "duplicate_member" | "learner_behind" | "learner_idle"
         | "node_unreachable" | "two_clusters" => {
-            format!("`kubectl xmpp plan {name}` shows what the operator does about it, or what it waits for")
+            format!("`kubectl xmpp plan {name}` shows the operator's next step, or why it is waiting")
         }
         "certificate_expiry" => {
-            "check that the operator runs, which renews its own certificates; renew the one that spec.tls.secretRef names yourself".to_owned()
+            "check that the operator is running, because it renews the certificates that it generates; you \
+             must renew a certificate from spec.tls.secretRef yourself".to_owned()
         }
         "state_differs" => format!(
-            "save its stanzas with `kubectl exec {subject} -- xmpp rescue -`, then follow the condition Degraded of XmppCluster {name}"
+            "save the member's stanzas with `kubectl exec {subject} -- xmpp rescue -`, then follow the \
+             instructions in the condition Degraded of XmppCluster {name}"
         ),
-        "ledger" => format!("report it with `kubectl xmpp report {name}`"),
+        "ledger" => format!("report this as a bug, and attach the archive from `kubectl xmpp report {name}`"),
         "queue_nearly_full" => format!(
-            "let {subject} read faster, or reconnect it; or let more wait for it: raise limits.queueStanzas and limits.queueBytes of \
-             {subject} in spec.bridges of XmppCluster {name}, up to spec.limits"
+            "check whether {subject} is slow or disconnected; to enlarge its queue, raise \
+             limits.queueStanzas and limits.queueBytes of {subject} in spec.bridges of XmppCluster {name}, \
+             up to spec.limits"
         ),
         "slow_disk" => "use a storage class with faster disks (spec.storage.storageClassName), or stop other \
                         programs from writing to these disks"
             .to_owned(),
         "disk_hangs" => format!(
-            "look at the volume and the machine of {subject}; if the volume is lost for good: kubectl annotate pod {subject} \
-             xmppcluster.dev/replace=volume"
+            "check the volume and the Node of {subject}; if the volume is permanently lost: kubectl annotate \
+             pod {subject} xmppcluster.dev/replace=volume"
         ),
         "round_trip_too_long" => "schedule the members on machines that are closer together".to_owned(),
         "store_failed" if finding.object.starts_with("node ") => format!(
-            "correct what the cause names; if the volume is broken: kubectl annotate pod {subject} xmppcluster.dev/replace=volume"
+            "fix the reported error; if the volume is damaged: kubectl annotate pod {subject} \
+             xmppcluster.dev/replace=volume"
         ),
         "store_full" if finding.object.starts_with("node ") => format!(
-            "raise spec.storage.size of XmppCluster {name}, if the storage class allows that"
+            "raise spec.storage.size of XmppCluster {name}, if the storage class allows volume expansion"
         ),
         "disk_nearly_full" => {
-            format!("enlarge the volumes by spec.storage.size of XmppCluster {name}, if the storage class allows that")
+            format!("raise spec.storage.size of XmppCluster {name}, if the storage class allows volume expansion")
         }
-        "budget_nearly_full" => format!("{top}; if the members have the memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
-        "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the members have the memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
+        "budget_nearly_full" => format!("{top}; if the members have enough memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
+        "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the members have enough memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
         "users_nearly_full" => format!("raise spec.config.clients.users of XmppCluster {name}"),
-        "files_nearly_full" => format!("{top}; if the volumes or the bucket have the space, raise spec.chat.upload.totalSize of XmppCluster {name}"),
+        "files_nearly_full" => format!("{top}; if the volumes or the S3 bucket have enough space, raise spec.chat.upload.totalSize of \
+         XmppCluster {name}"),
         "backup_volume_nearly_full" => format!(
             "raise spec.backup.volume.size of XmppCluster {name}, or lower spec.backup.keep, which deletes the oldest backups; the next \
              backup updates this finding"
         ),
         "few_members" => format!("set spec.replicas of XmppCluster {name} to 3, 5 or 7"),
         "srv_missing" | "srv_incomplete" | "srv_wrong_label" | "srv_no_service" | "srv_wrong_port" => format!(
-            "programs in Kubernetes find the members through the Service {name}; for others, set spec.expose of XmppCluster {name}, and \
-             publish the records in its status.dns.zone"
+            "programs in Kubernetes find the members through the Service {name}; for external programs, set \
+             spec.expose of XmppCluster {name}, and publish the records from status.dns.zone"
         ),
-        "port_unreachable" => format!("check the NetworkPolicies of the namespace, and for access from outside spec.expose of XmppCluster {name}"),
+        "port_unreachable" => format!("check the NetworkPolicies of the namespace; for external access, also check spec.expose of \
+         XmppCluster {name}"),
         "jitsi_port_missing" => format!("set spec.jitsi of XmppCluster {name}"),
         _ => crate::manifest::advice(&finding.fix, name),
     };
