@@ -190,9 +190,7 @@ impl Converter {
             (RecordData::Room(_), Service::Users) => {
                 return Err(format!("{domain} is not a room service"));
             }
-            (_, Service::Rooms(_)) => {
-                return Err(format!("{domain} is not a user domain"));
-            }
+            (_, Service::Rooms(_)) => return Err(format!("{domain} is not a user domain")),
             (RecordData::User(user), _) => return self.user(owner, user, omissions),
             (RecordData::Contacts(contacts), _) => {
                 let mut tally = Tally::default();
