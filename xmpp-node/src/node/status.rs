@@ -1,5 +1,6 @@
-//! The status of a node and of the cluster as this node sees it. The command line, the metrics and the operator all
-//! take it from here.
+//! The status of a node and of the cluster as this node sees it, for the command line, the metrics and the operator.
+//!
+//! Length: one function for each part of the status.
 
 mod capacity;
 mod health;
