@@ -78,7 +78,7 @@ const FEW_BYTES: usize = 1024;
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
-const CLOSING: Duration = Duration::from_secs(3);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long to wait, before our end of the stream, for the acceptance of what the peer sent before it closed.
 const ACCEPTANCE: Duration = Duration::from_secs(5);
@@ -254,7 +254,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     };
     let detached = connection.detach();
     drop(unauthenticated);
-    connection.tell_end();
+    connection.log_end();
     if let Some(request) = detached
         && (connection.closed_by_peer || !share.is_empty())
     {
@@ -263,7 +263,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
     }
     drop(share);
-    let _ = timeout(CLOSING, close(&mut reader, &mut writer, &mut connection)).await;
+    let _ = timeout(
+        CLOSE_TIMEOUT,
+        close(&mut reader, &mut writer, &mut connection),
+    )
+    .await;
 }
 
 /// Waits until another peer needs the place of one that has not authenticated yet.
@@ -602,7 +606,7 @@ impl Connection {
             return;
         }
         if self.machine.owes_answer()
-            && self.session.owed_since(now) + self.context.answer_patience() <= now
+            && self.session.owed_since(now) + self.context.answer_timeout() <= now
         {
             self.input(Input::AnswerNow);
         }
@@ -652,7 +656,7 @@ impl Connection {
         }
     }
 
-    fn tell_end(&self) {
+    fn log_end(&self) {
         let end = self.ending();
         self.context.metrics.stream_closed(end);
         if let Some(bridge) = &self.registered {

@@ -76,7 +76,7 @@ async fn live(
     match ended {
         Ok(None) => node.shut_down().await,
         // Commands that are still under way will not be decided here, so there is nothing to wait for.
-        Ok(Some(_)) => node.send_elsewhere(),
+        Ok(Some(_)) => node.redirect_streams(),
         Err(_) => {}
     }
     node.stop.cancel();
@@ -137,7 +137,7 @@ impl Node {
         self.spawn(tasks, Self::welcome);
         self.spawn(tasks, Self::compare);
         self.spawn(tasks, Self::log_overridden_keys);
-        self.spawn(tasks, Self::tell_changes);
+        self.spawn(tasks, Self::log_changes);
         Ok(())
     }
 

@@ -43,7 +43,7 @@ use xmpp_store::{Database, Error};
 
 use self::embedded::Embedded;
 use self::external::Plan;
-use self::reading::{ATTEMPT, CATCH_UP, PATIENCE};
+use self::reading::{ATTEMPT, CATCH_UP, QUERY_TIMEOUT};
 pub(crate) use self::remote::KIND;
 use crate::observability::metrics::Metrics;
 use crate::replication::applied_state::AppliedState;

@@ -137,7 +137,7 @@ impl Node {
         }
         match request {
             Request::Status {} => {
-                let _ = timeout(contact.silence(), self.consensus.ask_unwell()).await;
+                let _ = timeout(contact.silence(), self.consensus.ask_unhealthy()).await;
                 return Ok(Response::Status(Box::new(self.status())));
             }
             Request::MayRestart { name } => {

@@ -2,7 +2,7 @@
 //!
 //! A node asks the directory, and proposes only the result: see [`xmpp_core::modules::accounts`]. No password is stored, cached or logged.
 //!
-//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait for [`PATIENCE`], and then fail as
+//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait for [`QUEUE_TIMEOUT`], and then fail as
 //! temporary. Each kind of directory limits the time of a call.
 
 mod hook;
@@ -24,12 +24,12 @@ use xmpp_core::stream::{self, Login};
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
 use xmpp_node_api::config::Fault;
 
-use self::users::Refusal;
+use self::users::UpdateError;
 pub(crate) use self::users::Users;
 use crate::runtime::workers::Requester;
 
 const CALLS: usize = 32;
-const PATIENCE: Duration = Duration::from_secs(5);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The directory of one domain.
 pub(crate) struct Directory {
@@ -120,7 +120,7 @@ impl Directory {
         local: &str,
         secret: Password,
     ) -> Login {
-        let turn = async || timeout(PATIENCE, self.calls.acquire()).await.ok();
+        let turn = async || timeout(QUEUE_TIMEOUT, self.calls.acquire()).await.ok();
         let answer = match &self.kind {
             // All log-ins share the requests for keys.
             Kind::Oidc(it) => it.check(&self.domain, local, secret, requester).await,
@@ -156,9 +156,9 @@ impl Directory {
             warn!(user = person.local, domain = users.domain, %refusal, "the directory accepts a user, but not everything could be done");
         }
         match admitted {
-            Ok(()) | Err(Refusal::GroupFull) => users.login(person),
-            Err(refusal @ Refusal::AnotherPerson) => Login::Refused(refusal.to_string()),
-            Err(Refusal::TooManyUsers | Refusal::Undecided) => Login::Unavailable,
+            Ok(()) | Err(UpdateError::GroupFull) => users.login(person),
+            Err(refusal @ UpdateError::AnotherPerson) => Login::Refused(refusal.to_string()),
+            Err(UpdateError::TooManyUsers | UpdateError::Undecided) => Login::Unavailable,
         }
     }
 

@@ -32,7 +32,7 @@ use crate::security::tls::Shown;
 pub struct Domains {
     first: Arc<Served>,
     /// `clients.users`.
-    pub(crate) most_users: u32,
+    pub(crate) max_users: u32,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
@@ -77,7 +77,7 @@ impl Domains {
         };
         Self {
             first: Arc::new(first),
-            most_users: clients.users,
+            max_users: clients.users,
             sealing,
             opened: Mutex::default(),
         }

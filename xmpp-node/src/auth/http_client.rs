@@ -1,6 +1,6 @@
 //! Requests to the web services that an administrator has named: keys of tokens, an issuer, a hook.
 //!
-//! Bounds: a request takes [`PATIENCE`], and its answer has [`MAX_BYTES`].
+//! Bounds: a request takes [`TIMEOUT`], and its answer has [`MAX_BYTES`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use reqwest::{Certificate, Client, Response};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::OnceCell;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
 
 /// A client that is built when it is first needed.
@@ -51,7 +51,7 @@ impl HttpClient {
     fn build(&self) -> reqwest::Result<Client> {
         crate::security::tls::install_provider();
         let mut builder = Client::builder()
-            .timeout(PATIENCE)
+            .timeout(TIMEOUT)
             .https_only(self.has_tls)
             .redirect(Policy::limited(self.redirections));
         if self.redirections == 0 {

@@ -94,7 +94,7 @@ fn main() -> ExitCode {
         match Settings::load(&arguments.config) {
             Ok(settings) => break settings,
             // Some hosts start with a wrong clock, and get the time from the network a little later.
-            Err(error) if waits && error.passes() && started.elapsed() < CLOCK_PATIENCE => {
+            Err(error) if waits && error.passes() && started.elapsed() < CLOCK_TIMEOUT => {
                 if !told {
                     let now = Timestamp::now();
                     let _ = writeln!(
@@ -208,7 +208,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
 }
 
 /// How long a node waits for the right time. Then it ends, and systemd starts it again.
-const CLOCK_PATIENCE: Duration = Duration::from_secs(600);
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often it looks at the clock.
 const CLOCK_PERIOD: Duration = Duration::from_secs(5);
 

@@ -6,7 +6,7 @@
 //! at once, so that a bridge which reconnects loses no time: the generation of the secret is checked again when the
 //! session is bound.
 //!
-//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After [`PATIENCE`]
+//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After [`CATCH_UP_TIMEOUT`]
 //! the node decides by the state that it has, since without a quorum it will get no newer one.
 
 pub(super) mod anonymous;
@@ -33,7 +33,7 @@ use crate::auth::jwt::TokenError;
 use handshake::{Handshake, Proof};
 
 /// Longer than an election, and shorter than peers wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a password or a token may wait for a worker. The queue is bounded, so it takes much less.
 const QUEUED: Duration = Duration::from_secs(600);
 
@@ -130,7 +130,7 @@ impl Connection {
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
-            let _ = timeout(contact.patience(PATIENCE), contact.caught_up()).await;
+            let _ = timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await;
             Done::UpToDate(question)
         });
     }

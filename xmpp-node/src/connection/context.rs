@@ -152,7 +152,7 @@ impl StreamContext {
             applied: &self.applied,
             proposals: &self.proposals,
             contact: &self.contact,
-            max_users: self.domains.most_users,
+            max_users: self.domains.max_users,
             domain: &directory.domain,
         }
     }
@@ -210,7 +210,7 @@ impl StreamContext {
     }
 
     /// How long the answer to `<r/>` waits for acceptance, at the present round trip.
-    pub(super) fn answer_patience(&self) -> Duration {
+    pub(super) fn answer_timeout(&self) -> Duration {
         self.contact.patience(self.limits.answer)
     }
 }

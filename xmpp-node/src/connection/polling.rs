@@ -269,7 +269,7 @@ impl PolledStream {
         self.login = None;
         let connection = &mut *self.connection;
         let context = Arc::clone(&connection.context);
-        connection.tell_end();
+        connection.log_end();
         let error = connection.machine.error();
         let ends = error != Some(StreamCondition::SystemShutdown);
         connection.closed_by_peer = ends;

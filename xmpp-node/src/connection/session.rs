@@ -531,7 +531,7 @@ impl ServedSession {
             .writes(context)
             .then(|| bound.confirmation.next_tick());
         let question = question.flatten().map(|tick| start + tick);
-        let owed = bound.owed.map(|owed| owed + context.answer_patience());
+        let owed = bound.owed.map(|owed| owed + context.answer_timeout());
         [idle, question, owed, bound.waits_until]
             .into_iter()
             .flatten()

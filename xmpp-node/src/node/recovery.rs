@@ -35,7 +35,7 @@ use crate::store::embedded::Embedded;
 use crate::store::gap::Gap;
 
 /// How long a node waits for a leader before a backup.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The source from which the cluster of this node is recovered.
 #[derive(Clone, PartialEq, Eq)]
@@ -122,7 +122,7 @@ impl Node {
             ));
         }
         let contact = &self.streams.contact;
-        let caught_up = timeout(contact.patience(PATIENCE), contact.caught_up()).await;
+        let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
             unavailable("this node has no contact with a leader and its quorum")
                 .with_fix("`xmpp cluster status` says who is missing; if a majority is lost for good: xmpp cluster recover")

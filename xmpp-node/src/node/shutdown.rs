@@ -12,7 +12,7 @@ use crate::replication::consensus::ConsensusError;
 
 impl Node {
     /// Closes all streams, and opens no more.
-    pub(crate) fn send_elsewhere(&self) {
+    pub(crate) fn redirect_streams(&self) {
         self.draining.send_replace(true);
         self.streams.welcome.send_replace(Welcome::Shut);
         self.streams.applied.wake_all();
@@ -20,7 +20,7 @@ impl Node {
 
     /// Hands leadership over, closes all streams, and waits until the commands that were under way are applied.
     pub(crate) async fn shut_down(&self) {
-        let patience = self.settings.timing.stop_timeout;
+        let time_limit = self.settings.timing.stop_timeout;
         self.draining.send_replace(true);
         match self.consensus.transfer_leader(None).await {
             Ok(()) | Err(ConsensusError::NotLeader(_)) => {}
@@ -30,7 +30,7 @@ impl Node {
             }
             Err(error) => warn!(%error, "leadership could not be handed over"),
         }
-        self.send_elsewhere();
+        self.redirect_streams();
         let mut quorum_seen = Instant::now();
         let gone = async {
             loop {
@@ -52,7 +52,7 @@ impl Node {
                 sleep(Duration::from_millis(5)).await;
             }
         };
-        if timeout(patience, gone).await.is_err() {
+        if timeout(time_limit, gone).await.is_err() {
             error!("stopped with streams or commands under way");
         }
     }

@@ -16,7 +16,7 @@ use crate::observability::events::Event;
 
 impl Node {
     /// Logs each change: changes of leadership at once, others at the next look.
-    pub(crate) async fn tell_changes(self: Arc<Self>) {
+    pub(crate) async fn log_changes(self: Arc<Self>) {
         let mut leadership = self.consensus.leadership();
         let mut known = Known::default();
         loop {

@@ -277,8 +277,8 @@ impl Bosh {
                 }
             } else if owner != here {
                 // If the owner has failed, the leader detaches its sessions. If only a link has, nobody does.
-                let patience = context.contact.patience(context.contact.silence());
-                let moved = timeout(patience, visit.until(|now| now != place)).await;
+                let time_limit = context.contact.patience(context.contact.silence());
+                let moved = timeout(time_limit, visit.until(|now| now != place)).await;
                 let is_cut_off = moved.is_err() && !self.forwarding.reaches(owner);
                 seizes = is_cut_off && std::mem::take(&mut may_seize);
             }

@@ -32,12 +32,12 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use xmpp_core::stream::bosh::INACTIVITY;
 
-use self::routes::Asked;
+use self::routes::UpgradeRequest;
 use crate::connection::Welcome;
 use crate::ports::Shared;
 use crate::ports::bosh;
 use crate::ports::proxies::Proxies;
-use crate::ports::websocket::{CLOSING, serve_stream};
+use crate::ports::websocket::{CLOSE_TIMEOUT, serve_stream};
 use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
 use crate::runtime::stream_threads;
 
@@ -62,7 +62,7 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     // In a box, since the stream does not need that memory.
-    let upgraded = Box::pin(converse(socket, browser, &shared)).await;
+    let upgraded = Box::pin(serve_requests(socket, browser, &shared)).await;
     if let Some((upgraded, token, admitted)) = upgraded {
         stream_threads::spawn(
             &shared.tasks,
@@ -72,7 +72,7 @@ where
 }
 
 /// What the requests of a connection share.
-struct Conversation<'a> {
+struct HttpConnection<'a> {
     shared: &'a Shared,
     /// See [`Browser`] for these three.
     address: IpAddr,
@@ -83,11 +83,11 @@ struct Conversation<'a> {
     /// Whether the connection still has its permit among the unauthenticated.
     is_unauthenticated: AtomicBool,
     /// The request for a WebSocket. The upgrade follows its answer.
-    asked: Mutex<Option<Asked>>,
+    asked: Mutex<Option<UpgradeRequest>>,
 }
 
 /// Answers requests. Returns the WebSocket, its token and its permits, if the connection becomes one.
-async fn converse<S>(
+async fn serve_requests<S>(
     socket: S,
     browser: Browser,
     shared: &Shared,
@@ -100,7 +100,7 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let (permit, waiting) = browser.admitted;
-    let conversation = &Conversation {
+    let conversation = &HttpConnection {
         shared,
         address: browser.address,
         is_protected: browser.is_protected,
@@ -143,7 +143,7 @@ where
         };
         if is_shut {
             connection.as_mut().graceful_shutdown();
-            let _ = timeout(CLOSING, connection).await;
+            let _ = timeout(CLOSE_TIMEOUT, connection).await;
             return None;
         }
     }

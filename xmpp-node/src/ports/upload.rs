@@ -40,7 +40,7 @@ pub(crate) const PATH: &str = "/upload/";
 /// How long a client may send or read nothing.
 const STALL: Duration = Duration::from_secs(60);
 /// How long a request waits for the leader's read index, where the network takes no time.
-const CATCHING_UP: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The files as one node serves them.
 pub(crate) struct Files {
@@ -61,13 +61,13 @@ pub(crate) struct Client {
 
 /// The status and the text of an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Refusal(StatusCode, &'static str);
+struct UploadError(StatusCode, &'static str);
 
-const NOT_FOUND: Refusal = Refusal(
+const NOT_FOUND: UploadError = UploadError(
     StatusCode::NOT_FOUND,
     "there is no such file; it may have expired",
 );
-const UNAVAILABLE: Refusal = Refusal(
+const UNAVAILABLE: UploadError = UploadError(
     StatusCode::SERVICE_UNAVAILABLE,
     "this node cannot answer now: repeat the request",
 );
@@ -78,8 +78,8 @@ impl Files {
             context,
             consensus,
             pace: Mutex::default(),
-            uploads: Turns::new(receive::AT_ONCE),
-            downloads: Turns::new(send::AT_ONCE),
+            uploads: Turns::new(receive::CONCURRENCY),
+            downloads: Turns::new(send::CONCURRENCY),
             bucket: Opened::default(),
         })
     }
@@ -98,7 +98,7 @@ impl Files {
             Method::OPTIONS => ("OPTIONS", Ok(headers::preflight())),
             _ => (
                 "other",
-                Err(Refusal(
+                Err(UploadError(
                     StatusCode::METHOD_NOT_ALLOWED,
                     "files are for GET, HEAD and PUT",
                 )),
@@ -108,7 +108,7 @@ impl Files {
         if answer.is_err() && !request.headers.contains_key(header::EXPECT) {
             receive::linger(&mut body).await;
         }
-        let mut response = answer.unwrap_or_else(Refusal::response);
+        let mut response = answer.unwrap_or_else(UploadError::response);
         self.context
             .metrics
             .upload
@@ -118,7 +118,7 @@ impl Files {
     }
 
     /// The file that a path names. Its last segment is only for people, so a proxy may encode that in its own way.
-    async fn named(&self, path: &str) -> Result<(Keys, FileId), Refusal> {
+    async fn named(&self, path: &str) -> Result<(Keys, FileId), UploadError> {
         let keys = || uploads(&self.context.applied.router()).keys();
         if keys().is_none() {
             self.catch_up().await?;
@@ -129,24 +129,24 @@ impl Files {
     }
 
     /// Waits until this node knows all that another one may have answered before.
-    async fn catch_up(&self) -> Result<(), Refusal> {
+    async fn catch_up(&self) -> Result<(), UploadError> {
         if *self.context.welcome.borrow() == Welcome::Shut {
             return Err(UNAVAILABLE);
         }
         let contact = &self.context.contact;
-        let waited = timeout(contact.patience(CATCHING_UP), contact.caught_up()).await;
+        let waited = timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await;
         waited.map_err(|_| UNAVAILABLE)
     }
 
     /// The head of a file as far as this node has applied the log, and the cursor of a store that has the file.
-    async fn head(&self, file: FileId) -> Result<(Head, u64), Refusal> {
+    async fn head(&self, file: FileId) -> Result<(Head, u64), UploadError> {
         let cursor = store::journal(&self.context.applied.router()).last();
         let page = self.rows(cursor, file.head_query()).await?;
         let head = page.rows.first().and_then(|row| file.head(row));
         Ok((head.ok_or(NOT_FOUND)?, cursor))
     }
 
-    async fn rows(&self, cursor: u64, query: Query) -> Result<Page, Refusal> {
+    async fn rows(&self, cursor: u64, query: Query) -> Result<Page, UploadError> {
         let answer = self.context.store.query(cursor, query).await;
         answer.map_err(|failure| match failure {
             Failure::NotFound => NOT_FOUND,
@@ -161,7 +161,7 @@ impl fmt::Debug for Files {
     }
 }
 
-impl Refusal {
+impl UploadError {
     fn response(self) -> Response<Body> {
         let Self(status, text) = self;
         let mut response = Response::new(format!("{text}\n").into());

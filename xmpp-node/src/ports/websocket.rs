@@ -7,7 +7,7 @@
 //! |---|---|
 //! | everything before the upgrade | `limits.handshake_timeout`, which then begins anew, and 16 KiB |
 //! | a message | [`SLACK`] more than an element of the stream may have now, so that the stream can say what is wrong |
-//! | text on its way between the tasks | [`ROOM`] in each direction |
+//! | text on its way between the tasks | [`BUFFER_BYTES`] in each direction |
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
@@ -35,14 +35,14 @@ use xmpp_core::stream::websocket::{from_stream, to_stream};
 
 use crate::connection::{self, Identification, StreamContext};
 use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
-use gauge::{Gauge, Most, TooLong};
+use gauge::{Gauge, SizeLimit, TooLong};
 
 /// How much larger than the largest stanza a message may be.
 const SLACK: usize = 4096;
 /// Bytes that may be on their way between the stream and the translation, in each direction.
-const ROOM: usize = 16 * 1024;
+const BUFFER_BYTES: usize = 16 * 1024;
 /// How long a browser may take to close its side after we closed ours.
-pub(super) const CLOSING: Duration = Duration::from_secs(3);
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for much longer.
 const KEEPALIVE: Duration = Duration::from_secs(25);
 
@@ -61,15 +61,15 @@ pub(super) async fn serve_stream(
     let authenticate_by = Instant::now() + handshake;
     let most = context.limits.framer.max_stanza_bytes + SLACK;
     let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
-    let now: Most = Arc::new(AtomicUsize::new(at_first));
+    let now: SizeLimit = Arc::new(AtomicUsize::new(at_first));
     let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&now));
     let config = WebSocketConfig::default()
         .read_buffer_size(4096)
-        .write_buffer_size(ROOM)
+        .write_buffer_size(BUFFER_BYTES)
         .max_message_size(Some(most))
         .max_frame_size(Some(most));
     let socket = WebSocketStream::from_raw_socket(socket, Role::Server, Some(config)).await;
-    let (near, far) = duplex(ROOM);
+    let (near, far) = duplex(BUFFER_BYTES);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
     let stream = connection::serve_client(
@@ -91,7 +91,7 @@ pub(super) async fn serve_stream(
         () = &mut translation => stream.await,
         // A browser that reads nothing must not keep its connection after its stream is over.
         () = &mut stream => {
-            let _ = timeout(CLOSING, translation).await;
+            let _ = timeout(CLOSE_TIMEOUT, translation).await;
         }
     }
 }
@@ -185,16 +185,16 @@ async fn translate(
                 code,
                 reason: "".into(),
             };
-            let _ = timeout(CLOSING, sink.send(Message::Close(Some(frame)))).await;
+            let _ = timeout(CLOSE_TIMEOUT, sink.send(Message::Close(Some(frame)))).await;
         }
         // If the browser has closed first, the library has an answer ready instead.
-        let _ = timeout(CLOSING, sink.flush()).await;
+        let _ = timeout(CLOSE_TIMEOUT, sink.flush()).await;
     };
     let (mut incoming, mut outgoing) = (Box::pin(incoming), Box::pin(outgoing));
     tokio::select! {
         () = &mut incoming => outgoing.await,
         () = &mut outgoing => {
-            let _ = timeout(CLOSING, incoming).await;
+            let _ = timeout(CLOSE_TIMEOUT, incoming).await;
         }
     }
 }

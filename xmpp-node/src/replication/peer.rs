@@ -64,7 +64,7 @@ use handshake::Wanted;
 use heard::Heard;
 use link::LinkCore;
 use registry::Registry;
-use server::{Refusals, Server};
+use server::{RejectionLog, Server};
 
 pub use crate::security::tls::ENROLMENT;
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
@@ -282,7 +282,7 @@ impl Peers {
             service,
             tasks: self.inner.tasks.clone(),
             stop: self.inner.stop.clone(),
-            refusals: Arc::new(Refusals::default()),
+            refusals: Arc::new(RejectionLog::default()),
         };
         server.run(listener).await;
     }

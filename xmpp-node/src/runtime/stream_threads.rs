@@ -62,7 +62,7 @@ fn by_cores(cores: usize) -> usize {
     if cores <= 2 {
         0
     } else {
-        (cores - 1).min(MOST_THREADS)
+        (cores - 1).min(MAX_THREADS)
     }
 }
 
@@ -143,7 +143,7 @@ impl Load {
 }
 
 /// More would only wait for `apply`.
-const MOST_THREADS: usize = 32;
+const MAX_THREADS: usize = 32;
 const PERIOD: Duration = Duration::from_millis(100);
 /// From this load on, stanzas begin to queue for one thread.
 const BUSY: f64 = 0.7;

@@ -56,11 +56,11 @@ pub use self::contents::check_bundle;
 pub use self::files::{ComponentFiles, PeerFiles, TlsFiles, Trust};
 use self::invitation::Register;
 use self::material::{Material, PeerMaterial, Trusted};
-use self::pins::PinJudge;
+use self::pins::PinVerifier;
 pub use self::pins::fingerprint;
 pub use self::reload::watch;
 pub use self::swapped::{Shown, Swapped};
-use self::verify::RoleJudge;
+use self::verify::RoleVerifier;
 
 /// The ALPN of an invited host.
 pub const ENROLMENT: &[u8] = b"xmpp-cluster-enrol/1";
@@ -300,7 +300,7 @@ impl PeerTls {
         } = material;
         let (peer, admin): (Arc<dyn ClientCertVerifier>, _) = match &trusted {
             Trusted::Pinned(pins) => (
-                Arc::new(Verifier(PinJudge::new(Arc::clone(pins), None))),
+                Arc::new(Verifier(PinVerifier::new(Arc::clone(pins), None))),
                 None,
             ),
             Trusted::Ca(roots) => {
@@ -308,7 +308,7 @@ impl PeerTls {
                     WebPkiClientVerifier::builder_with_provider(Arc::clone(roots), provider())
                         .build()
                         .map_err(|error| vec![Fault::new(trust_key, error.to_string())])?;
-                let of = |accepts| Verifier(RoleJudge::new(chains.clone(), accepts));
+                let of = |accepts| Verifier(RoleVerifier::new(chains.clone(), accepts));
                 let admin = Arc::new(of(Role::may_open_admin_port));
                 (Arc::new(of(Role::may_open_peer_port)), Some(admin))
             }
@@ -331,7 +331,7 @@ impl PeerTls {
         let key = Arc::clone(&self.key);
         let verifier: Arc<dyn ServerCertVerifier> = match &self.trusted {
             Trusted::Ca(roots) => Arc::new(Verifier(NodeJudge::new(Arc::clone(roots), node))),
-            Trusted::Pinned(pins) => Arc::new(Verifier(PinJudge::new(Arc::clone(pins), node))),
+            Trusted::Pinned(pins) => Arc::new(Verifier(PinVerifier::new(Arc::clone(pins), node))),
         };
         xmpp_node_client::tls::client_config_of(verifier, key)
     }

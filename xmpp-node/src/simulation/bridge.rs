@@ -20,7 +20,7 @@ use crate::replication::applied_state::Signal;
 /// Stanzas that a bridge sends before the first of them is confirmed.
 const WINDOW: usize = 30;
 /// Milliseconds after which a bridge gives a node up that does not bind it.
-const PATIENCE: u64 = 5000;
+const TIMEOUT_MS: u64 = 5000;
 
 /// See the module documentation.
 pub(super) struct Bridge {
@@ -200,7 +200,7 @@ impl Bridge {
                 self.session = None;
             }
             // A newcomer may have to wait until the present holder of the name has been asked.
-            return around.now < stream.since + PATIENCE && !(decided && stream.resumes);
+            return around.now < stream.since + TIMEOUT_MS && !(decided && stream.resumes);
         };
         // A node without contact to the leader writes nothing.
         if !node.streams.contact.is_open() {

@@ -20,7 +20,7 @@ use crate::admin::Control as _;
 /// The number of seeds that always run.
 const SEEDS: u64 = 2;
 /// Milliseconds for each step.
-const PATIENCE: u64 = 30_000;
+const TIMEOUT_MS: u64 = 30_000;
 /// The machine that alone keeps the first history.
 const KEEPS: usize = 0;
 /// The machine that misses the first history.
@@ -83,7 +83,7 @@ fn hand_over(world: &mut World, from: usize, to: usize) {
         let transfer = node.call(Request::TransferLeader { to: None }).await;
         transfer.expect("the other node takes over");
     });
-    world.until("the other node leads", PATIENCE, |world| {
+    world.until("the other node leads", TIMEOUT_MS, |world| {
         world.hosts[to].leads()
     });
     (0..300).for_each(|_| world.step(false));
@@ -93,7 +93,7 @@ fn hand_over(world: &mut World, from: usize, to: usize) {
 fn write(world: &mut World, host: usize, name: &'static str, count: usize) {
     world.start(host);
     world.start(FORGETS);
-    world.until("two nodes are ready", PATIENCE, |world| {
+    world.until("two nodes are ready", TIMEOUT_MS, |world| {
         world.hosts[host].is_ready() && world.hosts[FORGETS].is_ready()
     });
     let node = Arc::clone(world.hosts[host].node().expect("it is ready"));
@@ -113,7 +113,7 @@ fn write(world: &mut World, host: usize, name: &'static str, count: usize) {
         }
     });
     let last = domain(&format!("{name}{count}"));
-    world.until("both have the history", PATIENCE, |world| {
+    world.until("both have the history", TIMEOUT_MS, |world| {
         let mut nodes = world.hosts.iter().filter_map(Host::node);
         nodes.all(|node| node.streams.applied.router().bridge(&last).is_some())
     });

@@ -30,7 +30,7 @@ use super::world::World;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/simulation/phone");
 /// Milliseconds in which everything that was sent must arrive.
-const PATIENCE: u64 = 30_000;
+const TIMEOUT_MS: u64 = 30_000;
 /// The host whose node is killed while the phones sleep.
 const DIES: usize = 0;
 /// The other host at which phones fall asleep.
@@ -45,7 +45,7 @@ fn phones_that_slept_get_everything_once_also_if_their_node_died() {
         let mut nodes = world.hosts.iter().filter_map(|host| host.node());
         nodes.all(|node| node.streams.applied.router().level() == Level::NEWEST)
     };
-    world.until("the level rises", PATIENCE, newest);
+    world.until("the level rises", TIMEOUT_MS, newest);
     let mut romeo = at_desk(&mut world, "romeo");
     let mut phones = Vec::new();
     for app in ["dino", "kaidan", "by-hand"] {
@@ -165,7 +165,7 @@ impl Client {
     }
 
     fn wait_for(&mut self, world: &mut World, text: &str) {
-        let end = world.now + PATIENCE;
+        let end = world.now + TIMEOUT_MS;
         loop {
             self.read();
             if self.got(text) {

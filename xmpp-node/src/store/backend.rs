@@ -12,7 +12,7 @@ use xmpp_core::router::{Level, Router};
 use xmpp_store::{Epoch, Owner};
 
 /// The most servers that wait to be emptied, and that are kept. A further one displaces the oldest.
-const FORMER: usize = 4;
+const MAX_PREVIOUS: usize = 4;
 
 /// See the module documentation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,7 +175,8 @@ impl Backend {
         }
         if level >= Level::V0_4 {
             self.kept.extend(left.iter().map(|it| it.epochs.clone()));
-            self.kept.drain(..self.kept.len().saturating_sub(FORMER));
+            self.kept
+                .drain(..self.kept.len().saturating_sub(MAX_PREVIOUS));
         }
         left.into_iter().map(|it| it.place).collect()
     }
@@ -192,7 +193,7 @@ impl Backend {
         {
             self.former.push(server);
             self.former
-                .drain(..self.former.len().saturating_sub(FORMER));
+                .drain(..self.former.len().saturating_sub(MAX_PREVIOUS));
         }
     }
 }

@@ -29,7 +29,7 @@ use super::writer::RETRY;
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a stanza.
 const FRAME_BYTES: u32 = 64 << 20;
 /// How long a backup waits for a store or a leader that fails on the way. Its reader waits for 75 s.
-const PATIENCE: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(45);
 
 impl Store {
     /// What a backup would contain; `None` if the cluster has no store.
@@ -55,7 +55,7 @@ impl Store {
     pub(crate) fn write_backup(&self, runtime: &Handle, out: &mut dyn Write) -> io::Result<Router> {
         let mut cursor = 0;
         loop {
-            let next = runtime.block_on(async { timeout(PATIENCE, self.next_part(cursor)).await });
+            let next = runtime.block_on(async { timeout(TIMEOUT, self.next_part(cursor)).await });
             match next.map_err(|_| {
                 io::Error::other(format!(
                     "no member gives the records after number {cursor}, or none leads"

@@ -16,7 +16,7 @@ use xmpp_store::{Batch, Error, Found};
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::{PERIOD, RETRY};
-use super::{PATIENCE, Store};
+use super::{QUERY_TIMEOUT, Store};
 use crate::runtime::ticks;
 
 /// How often a node asks the present database for its cursor and size.
@@ -129,7 +129,7 @@ impl Feeder<'_> {
         self.look_at = Instant::now() + LOOK;
         // Usually this node has only not applied those records yet.
         if cursor > self.journal().1
-            && timeout(PATIENCE, self.store.contact.caught_up())
+            && timeout(QUERY_TIMEOUT, self.store.contact.caught_up())
                 .await
                 .is_ok()
             && cursor > self.journal().1

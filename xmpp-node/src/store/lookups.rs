@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::modules::store::{Command, Failure, Query, journal};
 use xmpp_core::router::{self, Router, SessionId};
 
-use super::{PATIENCE, Store};
+use super::{QUERY_TIMEOUT, Store};
 use crate::runtime::ticks;
 
 const WINDOW: u32 = 256 << 10;
@@ -105,7 +105,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
     // If no store answers, the lookups that have waited meanwhile fail together, and not one after the other.
     let begun = || {
         (
-            Instant::now() + PATIENCE,
+            Instant::now() + QUERY_TIMEOUT,
             *store.applied.lookups_begun().borrow(),
         )
     };

@@ -12,7 +12,7 @@ use super::external::External;
 use super::{Store, blocking};
 
 /// How long a query looks for a store that answers.
-pub(super) const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a query waits for one store to reach its cursor.
 pub(super) const CATCH_UP: Duration = Duration::from_secs(1);
 /// How long one store has for a query, with the wait for its cursor and for a thread.
@@ -28,7 +28,7 @@ impl Store {
     /// # Errors
     /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 10 s.
     pub async fn query(&self, cursor: u64, query: Query) -> Answer {
-        self.query_until(cursor, &query, Instant::now() + PATIENCE)
+        self.query_until(cursor, &query, Instant::now() + QUERY_TIMEOUT)
             .await
     }
 

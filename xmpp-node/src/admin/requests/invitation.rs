@@ -18,7 +18,7 @@ use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::security::tls::authorities::Authorities;
 use crate::security::tls::invitation::enrolment::{Enrolled, Request};
-use crate::security::tls::invitation::{Invitation, Refusal};
+use crate::security::tls::invitation::{Invitation, InvitationError};
 
 /// Kind of the request between nodes that revokes invitations. It has no body, and is answered with their number.
 pub(super) const REVOKE: u8 = 48;
@@ -103,7 +103,7 @@ impl Node {
             .invitations()
             .admit(&request.secret, &cluster, from, now);
         admitted.inspect_err(|reason| {
-            if !matches!(reason, Refusal::Throttled { .. }) {
+            if !matches!(reason, InvitationError::Throttled { .. }) {
                 warn!(%from, %reason, "a host was not admitted");
             }
         })?;

@@ -2,7 +2,7 @@
 //!
 //! Each log-in has a connection of its own, so nothing goes stale and no bind of one user can serve another.
 //!
-//! Bounds: a log-in tries [`TRIED`] servers, beginning with the one that has last answered, and gives each [`PATIENCE`].
+//! Bounds: a log-in tries [`TRIED`] servers, beginning with the one that has last answered, and gives each [`TIMEOUT`].
 
 mod faults;
 mod names;
@@ -29,7 +29,7 @@ pub(super) use self::session::{Found, Session};
 use super::{Answer, authorities, fault};
 
 const TRIED: usize = 3;
-const PATIENCE: Duration = Duration::from_secs(4);
+const TIMEOUT: Duration = Duration::from_secs(4);
 /// How long a trial may take at one server.
 const TRIAL: Duration = Duration::from_secs(10);
 
@@ -87,7 +87,7 @@ impl Ldap {
         password: &Password,
     ) -> Result<Answer, DirectoryFault> {
         let check = |session| log_in(session, local, password);
-        self.in_turn(|url| within(PATIENCE, url, self.at(url, check)))
+        self.in_turn(|url| within(TIMEOUT, url, self.at(url, check)))
             .await
     }
 
@@ -161,7 +161,7 @@ impl Ldap {
     {
         let all = async {
             let connecting = LdapConnAsync::with_settings(
-                self.connection.clone().set_conn_timeout(PATIENCE),
+                self.connection.clone().set_conn_timeout(TIMEOUT),
                 url,
             );
             let (connection, mut handle) = connecting
@@ -177,7 +177,7 @@ impl Ldap {
                     (&self.settings.bind_dn, &self.settings.bind_password)
                 {
                     let bound = handle
-                        .with_timeout(PATIENCE)
+                        .with_timeout(TIMEOUT)
                         .simple_bind(dn, password.expose())
                         .await;
                     bound

@@ -1,7 +1,7 @@
 //! The periodic work for directories: the leader compares LDAP with the users, and each node tries a directory again that has failed.
 //!
 //! A listing only proposes changes. Each is confirmed by a search for that one name, so an old listing disables nobody. If many users
-//! are missing at once, the server may be a replica that is still being filled: then nothing changes for [`DOUBT`].
+//! are missing at once, the server may be a replica that is still being filled: then nothing changes for [`MISSING_GRACE_PERIOD`].
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -14,16 +14,16 @@ use xmpp_node_api::status::NodeRole;
 use xmpp_node_api::time::Timestamp;
 
 use super::ldap::{Found, Ldap, Session};
-use super::users::{Refusal, Users};
+use super::users::{UpdateError, Users};
 use super::{Directory, Kind, fault, lock};
 use crate::replication::consensus::Consensus;
 
 /// The longest time until a call that has failed is repeated.
 const RETRY: Duration = Duration::from_secs(30);
 /// The names that are changed at the same time.
-const AT_ONCE: usize = 8;
+const CONCURRENCY: usize = 8;
 /// How long many users must be missing before they count as having left.
-const DOUBT: Duration = Duration::from_mins(30);
+const MISSING_GRACE_PERIOD: Duration = Duration::from_mins(30);
 
 impl Directory {
     pub(crate) async fn sync(&self, users: Users<'_>, consensus: &Consensus) {
@@ -115,7 +115,7 @@ async fn compare(
         && lock(missing_since)
             .get_or_insert_with(Instant::now)
             .elapsed()
-            < DOUBT
+            < MISSING_GRACE_PERIOD
     {
         return Err(fault(
             "ldap.filter",
@@ -136,15 +136,16 @@ async fn compare(
             Found::Unclear(reason) => return Ok(Some(format!("{name}: {reason}"))),
             Found::Nobody => users.disable(&name).await,
             Found::One(_, person) => match users.admit(&person).await {
-                Err(Refusal::AnotherPerson) => {
-                    users.disable(&name).await.and(Err(Refusal::AnotherPerson))
-                }
+                Err(UpdateError::AnotherPerson) => users
+                    .disable(&name)
+                    .await
+                    .and(Err(UpdateError::AnotherPerson)),
                 other => other,
             },
         };
         Ok::<_, DirectoryFault>(done.err().map(|refusal| format!("{name}: {refusal}")))
     });
-    let (mut each, mut skipped) = (each.buffer_unordered(AT_ONCE), Vec::new());
+    let (mut each, mut skipped) = (each.buffer_unordered(CONCURRENCY), Vec::new());
     while let Some(outcome) = each.next().await {
         let has_room = skipped.len() < 10;
         skipped.extend(outcome?.filter(|_| has_room));

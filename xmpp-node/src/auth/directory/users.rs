@@ -17,7 +17,7 @@ use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
 
 /// How long the cluster may take for a command.
-const PATIENCE: Duration = Duration::from_secs(5);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The users that are looked at while the router is locked.
 const STEP: usize = 256;
 
@@ -32,7 +32,7 @@ pub(crate) struct Users<'a> {
 
 /// Why a change was not made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum UpdateError {
     #[error(
         "this name belongs to another person here, until an administrator removes that user or gives it a password"
     )]
@@ -89,7 +89,7 @@ impl Users<'_> {
     }
 
     /// Adds, binds or enables a user, and sets its groups.
-    pub(super) async fn admit(&self, person: &Person) -> Result<(), Refusal> {
+    pub(super) async fn admit(&self, person: &Person) -> Result<(), UpdateError> {
         let (user, (account, membership)) = (self.jid(&person.local)?, self.state(&person.local));
         if !account.as_ref().is_some_and(|it| is_admitted(it, person)) {
             let expected = account.and_then(|it| it.subject);
@@ -97,7 +97,7 @@ impl Users<'_> {
                 .as_deref()
                 .is_some_and(|it| contradict(it, &person.subject))
             {
-                return Err(Refusal::AnotherPerson);
+                return Err(UpdateError::AnotherPerson);
             }
             let (subject, most) = (person.subject.as_str().into(), self.max_users);
             let command = accounts::Command::Admit {
@@ -106,14 +106,15 @@ impl Users<'_> {
                 subject,
                 most,
             };
-            self.propose(command.into(), Refusal::TooManyUsers).await?;
+            self.propose(command.into(), UpdateError::TooManyUsers)
+                .await?;
             info!(%user, "admitted a user of the directory");
         }
         match self.groups(person).filter(|it| *it != membership) {
             Some(new) => {
                 self.propose(
                     shared_roster::Command::Set(user, new).into(),
-                    Refusal::GroupFull,
+                    UpdateError::GroupFull,
                 )
                 .await
             }
@@ -122,7 +123,7 @@ impl Users<'_> {
     }
 
     /// Disables a user that has left the directory, and takes it out of its groups. One that never belonged to it stays as it is.
-    pub(super) async fn disable(&self, local: &str) -> Result<(), Refusal> {
+    pub(super) async fn disable(&self, local: &str) -> Result<(), UpdateError> {
         let (
             Some(Account {
                 subject: Some(_),
@@ -138,7 +139,7 @@ impl Users<'_> {
         if disabled.is_none() {
             self.propose(
                 accounts::Command::Disable(user.clone(), DisabledBy::Directory).into(),
-                Refusal::Undecided,
+                UpdateError::Undecided,
             )
             .await?;
             info!(%user, "disabled a user that has left the directory");
@@ -146,7 +147,7 @@ impl Users<'_> {
         if !membership.groups.is_empty() {
             self.propose(
                 shared_roster::Command::Set(user, Membership::default()).into(),
-                Refusal::Undecided,
+                UpdateError::Undecided,
             )
             .await?;
         }
@@ -196,17 +197,17 @@ impl Users<'_> {
         format!("{local}@{}", self.domain)
     }
 
-    fn jid(&self, local: &str) -> Result<Jid, Refusal> {
-        Jid::from_normalized(&self.address(local)).map_err(|_| Refusal::Undecided)
+    fn jid(&self, local: &str) -> Result<Jid, UpdateError> {
+        Jid::from_normalized(&self.address(local)).map_err(|_| UpdateError::Undecided)
     }
 
-    async fn propose(&self, command: Command<'_>, if_full: Refusal) -> Result<(), Refusal> {
+    async fn propose(&self, command: Command<'_>, if_full: UpdateError) -> Result<(), UpdateError> {
         let (proposals, applied) = (self.proposals, self.applied);
         let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
-        match timeout(self.contact.patience(PATIENCE), decision).await {
+        match timeout(self.contact.patience(COMMIT_TIMEOUT), decision).await {
             Ok(Ok(Ok(()))) => Ok(()),
             Ok(Ok(Err(ConfigureError::Full))) => Err(if_full),
-            _ => Err(Refusal::Undecided),
+            _ => Err(UpdateError::Undecided),
         }
     }
 }

@@ -118,7 +118,7 @@ impl Forwarding {
         drop(message);
         let (budget, cost) = (self.budget(node), bytes.len().clamp(LEAST, BUDGET));
         let _share = budget.acquire_many(cost as u32).await;
-        match link.request(KIND, bytes, PATIENCE).await {
+        match link.request(KIND, bytes, FORWARD_TIMEOUT).await {
             Ok(answer) if answer.is_empty() => Ok(()),
             Ok(answer) => Err(postcard::from_bytes(&answer).unwrap_or(Outcome::Moved)),
             Err(_) => Err(Outcome::Moved),
@@ -188,7 +188,7 @@ impl Bosh {
         self.tasks.spawn(async move {
             let (outcome, receipt) = outcome.await;
             let sent = bosh.forwarding.send_outcome(ticket, outcome);
-            if matches!(timeout(2 * PATIENCE, sent).await, Ok(Ok(()))) {
+            if matches!(timeout(2 * FORWARD_TIMEOUT, sent).await, Ok(Ok(()))) {
                 receipt.sign();
             }
         });
@@ -205,4 +205,4 @@ const PART_BYTES: usize = 1400 << 10;
 /// The least that a message counts.
 const LEAST: usize = 16 << 10;
 /// How long a node may take to confirm a message.
-const PATIENCE: Duration = Duration::from_secs(5);
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(5);

@@ -13,13 +13,13 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
-use super::{BOSH_PATH, Conversation, WEBSOCKET_PATH};
+use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH};
 use crate::connection::Welcome;
 use crate::ports::{bosh, upload};
 use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 /// A request for the stream.
-pub(super) struct Asked {
+pub(super) struct UpgradeRequest {
     pub(super) upgrade: OnUpgrade,
     /// The token that it brings.
     pub(super) token: Option<String>,
@@ -28,12 +28,12 @@ pub(super) struct Asked {
 }
 
 /// The status and the text of a refusal, which the log has too.
-type Refusal = (StatusCode, &'static str);
+type HttpError = (StatusCode, &'static str);
 
 /// Answers a request.
 pub(super) async fn answer(
     request: Request<Incoming>,
-    conversation: &Conversation<'_>,
+    conversation: &HttpConnection<'_>,
 ) -> Response<Body> {
     if !request.uri().path().starts_with(upload::PATH) {
         return answer_for_streams(request, conversation)
@@ -55,7 +55,7 @@ pub(super) async fn answer(
 
 async fn answer_for_streams(
     request: Request<Incoming>,
-    conversation: &Conversation<'_>,
+    conversation: &HttpConnection<'_>,
 ) -> Response<String> {
     let context = &conversation.shared.context;
     let host = request.headers().get(header::HOST);
@@ -148,7 +148,7 @@ async fn answer_for_streams(
     response
 }
 
-fn source(headers: &HeaderMap, conversation: &Conversation<'_>) -> Source {
+fn source(headers: &HeaderMap, conversation: &HttpConnection<'_>) -> Source {
     Source::from(
         conversation
             .proxies
@@ -156,7 +156,7 @@ fn source(headers: &HeaderMap, conversation: &Conversation<'_>) -> Source {
     )
 }
 
-fn check_protection(source: Source, conversation: &Conversation<'_>) -> Result<(), Refusal> {
+fn check_protection(source: Source, conversation: &HttpConnection<'_>) -> Result<(), HttpError> {
     if conversation.is_protected {
         return Ok(());
     }
@@ -168,7 +168,10 @@ fn check_protection(source: Source, conversation: &Conversation<'_>) -> Result<(
 }
 
 /// The source of a request, if it may have a stream.
-fn check_client(headers: &HeaderMap, conversation: &Conversation<'_>) -> Result<Source, Refusal> {
+fn check_client(
+    headers: &HeaderMap,
+    conversation: &HttpConnection<'_>,
+) -> Result<Source, HttpError> {
     let (context, source) = (&conversation.shared.context, source(headers, conversation));
     check_protection(source, conversation)?;
     if !is_allowed(headers, &context.origins) {
@@ -186,8 +189,8 @@ fn check_client(headers: &HeaderMap, conversation: &Conversation<'_>) -> Result<
 /// Accepts a request for a WebSocket.
 fn upgrade(
     mut request: Request<Incoming>,
-    conversation: &Conversation<'_>,
-) -> Result<(Response<String>, Asked), Refusal> {
+    conversation: &HttpConnection<'_>,
+) -> Result<(Response<String>, UpgradeRequest), HttpError> {
     let (shared, headers) = (conversation.shared, request.headers());
     let (context, source) = (&shared.context, check_client(headers, conversation)?);
     let response = match *request.method() {
@@ -213,7 +216,7 @@ fn upgrade(
             "there are too many connections",
         )
     })?;
-    let asked = Asked {
+    let asked = UpgradeRequest {
         token: token(request.uri().query(), request.headers()),
         upgrade: hyper::upgrade::on(&mut request),
         admitted,

@@ -18,7 +18,7 @@ const SIGNING_PERIOD: Duration = Duration::from_millis(20);
 /// The same otherwise, and for deletions.
 const PERIOD: Duration = Duration::from_secs(1);
 /// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
-const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// The most signatures of one look.
 const SIGNATURES: usize = 32;
 /// The most requests for deletions that are under way.
@@ -86,7 +86,7 @@ impl Files {
             {
                 if let Err(fault) = delete(&bucket, keys, deletion).await {
                     self.context.metrics.upload.deletion_failed();
-                    pause = LONGEST_PAUSE.min(pause * 2);
+                    pause = MAX_PAUSE.min(pause * 2);
                     warn!(
                         fault,
                         "cannot delete files in the bucket: the leader tries again"

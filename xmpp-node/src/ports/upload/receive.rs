@@ -3,7 +3,7 @@
 //! Files yield to stanzas: a node has one part under way, whatever the number of its uploads, and all nodes together propose about one
 //! part in each [`INTERVAL`]. Parts also wait while they would take more than their share of the journal.
 //!
-//! Bounds: [`AT_ONCE`] uploads with one part in memory each; [`STALL`] for the client to send a part, and [`PATIENCE`] for the cluster to take it.
+//! Bounds: [`CONCURRENCY`] uploads with one part in memory each; [`STALL`] for the client to send a part, and [`TIMEOUT`] for the cluster to take it.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -19,27 +19,29 @@ use xmpp_core::modules::store::Data;
 use xmpp_core::modules::upload::{ATTEMPTS, Command, FileId, Head, takes_part, uploads};
 use xmpp_core::router::ConfigureError;
 
-use super::{Client, Files, NOT_FOUND, Refusal, STALL, UNAVAILABLE, empty, headers};
+use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty, headers};
 use crate::replication::consensus::ConsensusError;
 
-pub(super) const AT_ONCE: usize = 256;
+pub(super) const CONCURRENCY: usize = 256;
 /// This makes 4 MB/s.
 const INTERVAL: Duration = Duration::from_millis(8);
 /// A node waits for at most so many intervals. It may have counted the parts of others for hours.
-const MOST_INTERVALS: u64 = 8;
-const PATIENCE: Duration = Duration::from_secs(30);
+const MAX_INTERVALS: u64 = 8;
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How often a part looks for space in the journal.
 const SPACE_PERIOD: Duration = Duration::from_millis(50);
 /// How long, and for how many bytes, the body of a refused request is still read.
 const LINGER: (Duration, usize) = (Duration::from_secs(2), 1 << 20);
 
-const GONE: Refusal = Refusal(StatusCode::GONE, "the slot has expired: ask for a new one");
-const OVERTAKEN: Refusal = Refusal(StatusCode::CONFLICT, "another PUT for this slot has begun");
-const TOO_LONG: Refusal = Refusal(
+const GONE: UploadError = UploadError(StatusCode::GONE, "the slot has expired: ask for a new one");
+const OVERTAKEN: UploadError =
+    UploadError(StatusCode::CONFLICT, "another PUT for this slot has begun");
+const TOO_LONG: UploadError = UploadError(
     StatusCode::PAYLOAD_TOO_LARGE,
     "the file is larger than its slot",
 );
-const TOO_SHORT: Refusal = Refusal(StatusCode::BAD_REQUEST, "the file is smaller than its slot");
+const TOO_SHORT: UploadError =
+    UploadError(StatusCode::BAD_REQUEST, "the file is smaller than its slot");
 
 /// When this node may propose its next part.
 #[derive(Debug, Default)]
@@ -55,10 +57,10 @@ impl Files {
         request: &Parts,
         body: &mut Incoming,
         client: &Client,
-    ) -> Result<Response<Body>, Refusal> {
+    ) -> Result<Response<Body>, UploadError> {
         let (keys, file) = self.named(request.uri.path()).await?;
         if !keys.allows_put(file, request.uri.query().unwrap_or_default()) {
-            return Err(Refusal(
+            return Err(UploadError(
                 StatusCode::FORBIDDEN,
                 "this is not the URL for the PUT of a slot",
             ));
@@ -78,11 +80,12 @@ impl Files {
                 read(body, &mut rest, head.part_bytes(index), is_last),
             )
             .await;
-            let part = part
-                .map_err(|_| Refusal(StatusCode::REQUEST_TIMEOUT, "the file comes too slowly"))??;
+            let part = part.map_err(|_| {
+                UploadError(StatusCode::REQUEST_TIMEOUT, "the file comes too slowly")
+            })??;
             let bytes = part.len();
             let proposed = self.propose_part(Command::Part(file, attempt, index, Data(part)));
-            timeout(PATIENCE, proposed)
+            timeout(TIMEOUT, proposed)
                 .await
                 .map_err(|_| UNAVAILABLE)??;
             self.context.metrics.upload.received(bytes);
@@ -92,7 +95,7 @@ impl Files {
     }
 
     /// What a slot waits for.
-    async fn slot(&self, file: FileId) -> Result<Head, Refusal> {
+    async fn slot(&self, file: FileId) -> Result<Head, UploadError> {
         self.catch_up().await?;
         let slot = uploads(&self.context.applied.router())
             .slots()
@@ -100,12 +103,12 @@ impl Files {
             .map(|it| it.head.clone());
         match slot {
             Some(head) if head.attempt < ATTEMPTS => Ok(head),
-            Some(_) => Err(Refusal(
+            Some(_) => Err(UploadError(
                 StatusCode::GONE,
                 "the PUT has begun too often: ask for a new slot",
             )),
             None => Err(match self.head(file).await {
-                Ok(_) => Refusal(
+                Ok(_) => UploadError(
                     StatusCode::CONFLICT,
                     "the file is there already, and cannot be replaced",
                 ),
@@ -115,7 +118,7 @@ impl Files {
         }
     }
 
-    async fn propose_part(&self, part: Command) -> Result<(), Refusal> {
+    async fn propose_part(&self, part: Command) -> Result<(), UploadError> {
         let applied = &self.context.applied;
         // The lock is fair, so uploads take turns.
         let mut pace = self.pace.lock().await;
@@ -131,7 +134,7 @@ impl Files {
                 self.consensus.configure(&part.clone().into()).await,
             );
             let parts = uploads(&applied.router()).parts();
-            let intervals = parts.saturating_sub(pace.seen).clamp(1, MOST_INTERVALS);
+            let intervals = parts.saturating_sub(pace.seen).clamp(1, MAX_INTERVALS);
             (pace.next, pace.seen) = (Some(began + INTERVAL * intervals as u32), parts);
             // Another node has taken the space meanwhile.
             if !matches!(decided, Err(ConsensusError::Refused(ConfigureError::Full))) {
@@ -140,7 +143,7 @@ impl Files {
         }
     }
 
-    async fn decide(&self, command: Command) -> Result<(), Refusal> {
+    async fn decide(&self, command: Command) -> Result<(), UploadError> {
         self.consensus
             .configure(&command.into())
             .await
@@ -148,7 +151,7 @@ impl Files {
     }
 }
 
-fn refusal(error: ConsensusError) -> Refusal {
+fn refusal(error: ConsensusError) -> UploadError {
     match error {
         ConsensusError::Refused(ConfigureError::Unknown) => GONE,
         ConsensusError::Refused(_) => OVERTAKEN,
@@ -157,7 +160,7 @@ fn refusal(error: ConsensusError) -> Refusal {
 }
 
 /// Compares length and type with those of the slot (XEP-0363, 6).
-fn check(request: &Parts, body: &Incoming, head: &Head) -> Result<(), Refusal> {
+fn check(request: &Parts, body: &Incoming, head: &Head) -> Result<(), UploadError> {
     match body.size_hint().exact() {
         Some(length) if length > head.size => return Err(TOO_LONG),
         Some(length) if length < head.size => return Err(TOO_SHORT),
@@ -168,7 +171,7 @@ fn check(request: &Parts, body: &Incoming, head: &Head) -> Result<(), Refusal> {
     // Libraries for HTTP put the general type there if they are told none.
     let sent = sent.filter(|it| !it.is_empty() && it != headers::ANY_TYPE);
     match sent.zip(head.content_type.as_deref().map(headers::essence)) {
-        Some((sent, declared)) if sent != declared => Err(Refusal(
+        Some((sent, declared)) if sent != declared => Err(UploadError(
             StatusCode::UNSUPPORTED_MEDIA_TYPE,
             "the Content-Type is not that of the slot",
         )),
@@ -182,7 +185,7 @@ async fn read(
     rest: &mut Bytes,
     bytes: usize,
     is_last: bool,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, UploadError> {
     let mut part = BytesMut::with_capacity(bytes);
     loop {
         part.extend_from_slice(&rest.split_to(rest.len().min(bytes - part.len())));
@@ -200,7 +203,7 @@ async fn read(
     }
 }
 
-async fn next(body: &mut Incoming) -> Result<Option<Bytes>, Refusal> {
+async fn next(body: &mut Incoming) -> Result<Option<Bytes>, UploadError> {
     let frame = poll_fn(|cx| Pin::new(&mut *body).poll_frame(cx)).await;
     let frame = frame.transpose().map_err(|_| TOO_SHORT)?;
     Ok(frame.map(|it| it.into_data().unwrap_or_default()))

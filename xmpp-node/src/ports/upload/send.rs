@@ -1,6 +1,6 @@
 //! The GET and the HEAD of a file.
 //!
-//! Bounds: [`AT_ONCE`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on their way to the socket. A client that takes
+//! Bounds: [`CONCURRENCY`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on their way to the socket. A client that takes
 //! no part for [`STALL`] loses its download.
 
 use std::io;
@@ -18,9 +18,9 @@ use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
 use xmpp_node_api::time::Timestamp;
 
 use super::headers::{self, Wanted};
-use super::{Client, Files, NOT_FOUND, Refusal, STALL, UNAVAILABLE, empty};
+use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty};
 
-pub(super) const AT_ONCE: usize = 256;
+pub(super) const CONCURRENCY: usize = 256;
 const PAGE_PARTS: u64 = 4;
 const PART: u64 = PART_BYTES as u64;
 
@@ -37,7 +37,7 @@ impl Files {
         self: &Arc<Self>,
         request: &Parts,
         client: Client,
-    ) -> Result<Response<Body>, Refusal> {
+    ) -> Result<Response<Body>, UploadError> {
         let (keys, file) = self.named(request.uri.path()).await?;
         let turn = self.downloads.take(client.source).await?;
         // A proxy would take a connection that the handshake's timeout ends for a failed node.
@@ -105,7 +105,7 @@ impl Files {
     }
 
     /// The next bytes of a download.
-    async fn page(&self, download: &mut Download) -> Result<Vec<Bytes>, Refusal> {
+    async fn page(&self, download: &mut Download) -> Result<Vec<Bytes>, UploadError> {
         let Download {
             file,
             head,
@@ -134,7 +134,12 @@ impl Files {
         Ok(rows.into_iter().map(|it| it.data.0).map(cut).collect())
     }
 
-    fn redirect(&self, keys: Keys, file: FileId, head: &Head) -> Result<Response<Body>, Refusal> {
+    fn redirect(
+        &self,
+        keys: Keys,
+        file: FileId,
+        head: &Head,
+    ) -> Result<Response<Body>, UploadError> {
         let bucket = self.bucket.get(&self.context).ok_or(UNAVAILABLE)?;
         let url = HeaderValue::from_str(bucket.get_url(&keys.object(file), head).as_str());
         let mut response = empty(StatusCode::FOUND);

@@ -1,4 +1,4 @@
-//! Bounds the transfers of a node, and those of one address. A request beyond that waits for [`PATIENCE`], since a page with many
+//! Bounds the transfers of a node, and those of one address. A request beyond that waits for [`QUEUE_TIMEOUT`], since a page with many
 //! pictures asks for all at once.
 
 use std::collections::HashMap;
@@ -9,10 +9,10 @@ use hyper::StatusCode;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::Refusal;
+use super::UploadError;
 use crate::runtime::admission::Source;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// One address may have this part of all turns.
 const SHARE: usize = 8;
 
@@ -34,7 +34,7 @@ impl Turns {
         }
     }
 
-    pub(super) async fn take(&self, source: Source) -> Result<Turn, Refusal> {
+    pub(super) async fn take(&self, source: Source) -> Result<Turn, UploadError> {
         let mut freed = self.taken.subscribe();
         let waiting = async {
             while !self.try_take(source) {
@@ -44,9 +44,9 @@ impl Turns {
             Turn(source, Arc::clone(&self.taken))
         };
         let text = "too many files are under way: repeat the request";
-        timeout(PATIENCE, waiting)
+        timeout(QUEUE_TIMEOUT, waiting)
             .await
-            .map_err(|_| Refusal(StatusCode::SERVICE_UNAVAILABLE, text))
+            .map_err(|_| UploadError(StatusCode::SERVICE_UNAVAILABLE, text))
     }
 
     fn try_take(&self, source: Source) -> bool {

@@ -13,17 +13,17 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The length of the longest message that may come; it can change at any time.
-pub(super) type Most = Arc<AtomicUsize>;
+pub(super) type SizeLimit = Arc<AtomicUsize>;
 
 /// A socket whose messages are measured.
 pub(super) struct Gauge<S> {
     socket: S,
-    most: Most,
+    most: SizeLimit,
     frames: Frames,
 }
 
 impl<S> Gauge<S> {
-    pub(super) fn new(socket: S, most: Most) -> Self {
+    pub(super) fn new(socket: S, most: SizeLimit) -> Self {
         Self {
             socket,
             most,

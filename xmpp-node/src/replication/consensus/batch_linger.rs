@@ -22,7 +22,7 @@ const LIKE_A_CHUNK_BYTES: usize = 4096;
 /// How far chunks may run ahead of their spacing before traffic counts as dense.
 const BURST: Duration = SPACING.saturating_mul(32);
 /// The largest lead that is remembered, so light traffic soon ceases to wait.
-const MOST_AHEAD: Duration = SPACING.saturating_mul(40);
+const MAX_AHEAD: Duration = SPACING.saturating_mul(40);
 
 /// An amount of chunks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl Linger {
     pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
         let chunks = entry.chunks + entry.bytes / LIKE_A_CHUNK_BYTES;
         let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
-        self.due = (self.due.max(now) + taken).min(now + MOST_AHEAD);
+        self.due = (self.due.max(now) + taken).min(now + MAX_AHEAD);
     }
 
     /// Records that an entry was applied. In flight were that entry, later ones, and the waiting chunks.

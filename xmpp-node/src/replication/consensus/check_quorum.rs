@@ -25,8 +25,8 @@ use super::{Consensus, Times};
 /// How often the leader looks.
 const PERIOD: Duration = Duration::from_millis(100);
 /// The pause after a hand-over doubles from the first to the longest time, and begins anew when none was needed for that long.
-const PAUSE_FIRST: Duration = Duration::from_secs(2);
-const PAUSE_MOST: Duration = Duration::from_secs(120);
+const MIN_PAUSE: Duration = Duration::from_secs(2);
+const MAX_PAUSE: Duration = Duration::from_secs(120);
 /// The id of no node, for which a leader votes in order to step down.
 const NOBODY: u64 = 0;
 
@@ -68,7 +68,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership();
     let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
     let mut before = (0, 0);
-    let (mut pause, mut next) = (PAUSE_FIRST, Instant::now());
+    let (mut pause, mut next) = (MIN_PAUSE, Instant::now());
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
         tokio::select! {
@@ -100,9 +100,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         match troubles.remedy(&consensus.times()) {
             Some(Remedy::StepDown(reason)) => consensus.step_down(reason).await,
             Some(Remedy::HandOver(reason)) if now >= next && consensus.is_dispensable() => {
-                pause = match now < next + PAUSE_MOST {
-                    true => (2 * pause).min(PAUSE_MOST),
-                    false => PAUSE_FIRST,
+                pause = match now < next + MAX_PAUSE {
+                    true => (2 * pause).min(MAX_PAUSE),
+                    false => MIN_PAUSE,
                 };
                 next = now + pause;
                 consensus.hand_over(reason).await;

@@ -36,7 +36,7 @@ use xmpp_node_api::time::Timestamp;
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};
 use super::divergence::Record;
-use super::membership_check::PATIENCE;
+use super::membership_check::REPLY_TIMEOUT;
 use super::state_machine::run_blocking;
 use super::{Consensus, rescue, rpc};
 use crate::observability::events::Event;
@@ -191,7 +191,7 @@ impl Consensus {
         let digest = samples.digest(question.point);
         let replies = join_all(others.into_iter().map(async |(id, member)| {
             let link = self.peers.link(id)?;
-            let answer = link.request(rpc::COMPARE, vec![body.clone()], PATIENCE);
+            let answer = link.request(rpc::COMPARE, vec![body.clone()], REPLY_TIMEOUT);
             // Earlier releases give an empty answer.
             let answer = rpc::decode("comparison", &answer.await.ok()?).unwrap_or_default();
             let term_at = |index| samples.term_at(index);

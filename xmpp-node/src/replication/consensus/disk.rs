@@ -86,7 +86,7 @@ impl Consensus {
 
     /// The age at which a write to the log counts as hanging. Long election timeouts allow for slow disks.
     pub(super) fn hangs_after(&self) -> Duration {
-        HANGS_AFTER.max(self.timing.election_max)
+        STALL_TIMEOUT.max(self.timing.election_max)
     }
 
     /// Returns when the log has been synced after this call, or when the disk hangs.
@@ -126,7 +126,7 @@ const PERIOD: Duration = Duration::from_secs(5);
 /// How often [`Consensus::try_disk`] looks whether the disk hangs.
 const LOOK: Duration = Duration::from_millis(50);
 /// Far more than a busy disk needs for a sync of the log.
-const HANGS_AFTER: Duration = Duration::from_secs(2);
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Other files may take so many times as long: no stanza waits for them, and one sync covers a whole snapshot.
 const LENIENCE: u32 = 5;
 
@@ -149,7 +149,7 @@ mod tests {
         ] {
             let ages = [(Log, log), (Snapshot, snapshot), (Other, other)];
             let ages = ages.map(|(file, ms)| (file, ms.map(Duration::from_millis)));
-            let found = worst(&ages, HANGS_AFTER).map(|it| (it.file, it.age_ms, it.hangs));
+            let found = worst(&ages, STALL_TIMEOUT).map(|it| (it.file, it.age_ms, it.hangs));
             assert_eq!(found, told, "{ages:?}");
         }
     }

@@ -20,7 +20,7 @@ use super::types::{LogId, TypeConfig, Vote};
 use super::{Consensus, Leadership};
 
 /// Each term without a leader adds an election timeout to the wait, up to so many: votes need syncs, which may be slow.
-const MOST_TIMEOUTS: u64 = 4;
+const MAX_TIMEOUTS: u64 = 4;
 
 /// What this node remembers for elections, besides its vote.
 #[derive(Debug, Default)]
@@ -66,7 +66,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let times = consensus.times();
         let timeout =
             times.election_min + (times.election_max - times.election_min).mul_f64(chance);
-        let failed = term.saturating_sub(led).clamp(1, MOST_TIMEOUTS);
+        let failed = term.saturating_sub(led).clamp(1, MAX_TIMEOUTS);
         let timeout = timeout * u32::try_from(failed).unwrap_or(1);
         let first = alone && consensus.election.lock().campaign.is_none();
         let due = match first {

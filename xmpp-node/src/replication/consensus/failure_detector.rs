@@ -19,7 +19,7 @@ use super::{Consensus, rpc};
 /// A member is lost if its link was closed and not opened again for so long, or if it was silent for `silence`.
 pub(super) const CLOSED: Duration = Duration::from_millis(20);
 /// How long another member may take to say whether it hears the lost one.
-const PATIENCE: Duration = Duration::from_millis(100);
+const TIMEOUT: Duration = Duration::from_millis(100);
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -67,7 +67,7 @@ impl FailureDetector {
             let link = consensus.peers.link(id)?;
             let question = vec![rpc::encode(&node)];
             // Releases up to 0.2.0 do not know the question, and give no answer.
-            let answer = link.request(rpc::HEARS, question, PATIENCE).await.ok()?;
+            let answer = link.request(rpc::HEARS, question, TIMEOUT).await.ok()?;
             rpc::decode::<bool>("whether it hears", &answer).ok()
         }));
         !answers.await.contains(&Some(true))

@@ -29,9 +29,9 @@ const IDLE_LINGER: Duration = Duration::from_millis(50);
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
 const GROWTH_BYTES: usize = 32 * 1024;
 /// The longest chunk: one that a stream fills up and then completes with its largest stanza.
-pub(super) const LONGEST_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES;
+pub(super) const MAX_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES;
 // A chunk that does not fit into a frame would be sent again for ever.
-const _: () = assert!(LONGEST_CHUNK_BYTES <= MAX_BODY_BYTES);
+const _: () = assert!(MAX_CHUNK_BYTES <= MAX_BODY_BYTES);
 
 /// Sends commands, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {

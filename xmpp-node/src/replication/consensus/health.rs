@@ -73,14 +73,14 @@ impl Consensus {
     }
 
     /// Whether a member said last that it cannot serve.
-    pub(super) fn is_unwell(&self, id: u64) -> bool {
+    pub(super) fn is_unhealthy(&self, id: u64) -> bool {
         self.health(id).is_some_and(|it| it.fault().is_some())
     }
 
     /// Asks the members again that could not serve, so that a status blames none that has just recovered.
-    pub(crate) async fn ask_unwell(&self) {
+    pub(crate) async fn ask_unhealthy(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
-        let unwell = members.filter(|id| self.is_unwell(*id));
+        let unwell = members.filter(|id| self.is_unhealthy(*id));
         join_all(unwell.map(|id| self.ask_health(id, ASK))).await;
     }
 
@@ -115,9 +115,12 @@ impl Consensus {
     async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
         let report = async {
             // An examination may wait for two syncs: the one under way, and its own.
-            let patience = 2 * self.hangs_after();
+            let time_limit = 2 * self.hangs_after();
             let link = self.peers.link(id)?;
-            match link.request(HEALTH, vec![question.into()], patience).await {
+            match link
+                .request(HEALTH, vec![question.into()], time_limit)
+                .await
+            {
                 Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
                 // Only a decision needs an answer. For a status, the link tells whether the member is there.
                 Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {

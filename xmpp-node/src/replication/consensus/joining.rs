@@ -20,7 +20,7 @@ use xmpp_node_api::admin::KnownBridge;
 use xmpp_node_api::config::name_fault;
 
 use super::levels::Build;
-use super::members::PATIENCE;
+use super::members::CHANGE_TIMEOUT;
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
 use crate::replication::peer::{Link, LinkError};
@@ -99,14 +99,15 @@ pub(super) async fn answer_join_with_build(
 async fn ask_to_join(link: &Link, request: &JoinRequest) -> Result<Bytes, LinkError> {
     let with_build = rpc::encode(&(request, Build::own()));
     let answer = link
-        .request(rpc::JOIN_WITH_BUILD, vec![with_build], PATIENCE * 2)
+        .request(rpc::JOIN_WITH_BUILD, vec![with_build], CHANGE_TIMEOUT * 2)
         .await?;
     if !answer.is_empty() {
         return Ok(answer);
     }
     // The member runs a build that knows only the other request.
     let request = rpc::encode(request);
-    link.request(rpc::JOIN, vec![request], PATIENCE * 2).await
+    link.request(rpc::JOIN, vec![request], CHANGE_TIMEOUT * 2)
+        .await
 }
 
 /// Why this name or address cannot be part of the membership, if it cannot.

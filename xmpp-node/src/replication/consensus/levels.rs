@@ -30,7 +30,7 @@ use crate::runtime::ticks;
 /// How often a node asks the other members which build they run, if that may have changed.
 const PERIOD: Duration = Duration::from_secs(1);
 /// How long a member may take to answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A build of this program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,7 +168,7 @@ pub(super) fn answer_build(consensus: &Consensus) -> Bytes {
 }
 
 async fn ask_build(link: &Link) -> Option<Bytes> {
-    link.request(rpc::BUILD, Vec::new(), PATIENCE).await.ok()
+    link.request(rpc::BUILD, Vec::new(), TIMEOUT).await.ok()
 }
 
 impl Consensus {

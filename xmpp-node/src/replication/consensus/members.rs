@@ -22,7 +22,7 @@ use super::types::{LogId, Member, TypeConfig};
 use super::{Consensus, ConsensusError, rpc};
 
 /// How long one change may take.
-pub(super) const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most members of a cluster, voters and learners: far more than are of any use.
 pub(super) const MAX_MEMBERS: usize = 32;
 /// How long one attempt to hand leadership over may take.
@@ -63,7 +63,7 @@ impl Consensus {
             .map_err(ConsensusError::raft)?;
         let mut leadership = self.leadership.subscribe();
         let led = leadership.wait_for(|now| now.leader == Some(self.local.id));
-        timeout(PATIENCE, led)
+        timeout(CHANGE_TIMEOUT, led)
             .await
             .map_err(|_| ConsensusError::Timeout)?
             .map_err(|_| ConsensusError::Timeout)?;
@@ -99,7 +99,7 @@ impl Consensus {
         if term.is_some() {
             self.proposals.bind_to_term(request);
         }
-        match timeout(self.times().patience(PATIENCE), decision).await {
+        match timeout(self.times().patience(CHANGE_TIMEOUT), decision).await {
             Ok(Ok(decided)) => decided.map_err(ConsensusError::Refused),
             Ok(Err(_)) | Err(_) => Err(ConsensusError::Timeout),
         }
@@ -243,7 +243,7 @@ impl Consensus {
                 sleep(LOOK).await;
             }
         };
-        let asked = timeout(self.times().patience(PATIENCE), asking).await;
+        let asked = timeout(self.times().patience(CHANGE_TIMEOUT), asking).await;
         asked.unwrap_or(Err(ConsensusError::Timeout))
     }
 
@@ -343,7 +343,12 @@ impl Consensus {
         self.voters()
             .into_iter()
             .filter(|id| reachable(id) && !self.disk_hangs(*id))
-            .max_by_key(|id| (!self.is_unwell(*id), replication.get(id).copied().flatten()))
+            .max_by_key(|id| {
+                (
+                    !self.is_unhealthy(*id),
+                    replication.get(id).copied().flatten(),
+                )
+            })
     }
 
     /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead. A member that was

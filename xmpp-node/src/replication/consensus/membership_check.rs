@@ -44,7 +44,7 @@ use super::{Consensus, rpc};
 use crate::replication::peer::{Hello, Link};
 
 /// How long another member may take to answer.
-pub(super) const PATIENCE: Duration = Duration::from_millis(500);
+pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a process may take to answer that seems to be the same member.
 const TWIN: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
@@ -268,13 +268,16 @@ impl Consensus {
     }
 
     async fn ask(&self, link: Link, question: &Bytes) -> Option<Reply> {
-        let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], PATIENCE);
+        let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], REPLY_TIMEOUT);
         let answer = answer.await.ok()?;
         if !answer.is_empty() {
             return rpc::decode("standing", &answer).ok().map(Reply::Full);
         }
         let body = rpc::encode(&self.local.id);
-        let answer = link.request(rpc::MEMBER, vec![body], PATIENCE).await.ok()?;
+        let answer = link
+            .request(rpc::MEMBER, vec![body], REPLY_TIMEOUT)
+            .await
+            .ok()?;
         rpc::decode("membership", &answer).ok().map(Reply::Member)
     }
 

@@ -10,7 +10,7 @@
 //! |---|---|
 //! | anything, until appends have come for [`STEADY`] without a pause of [`HOLD`] | at once: light traffic never waits |
 //! | new entries, to a member that was in the quickest majority last time | at once |
-//! | new entries, to the other members | if they are not committed after [`PATIENCE`] times the usual time, and at once every [`RACE`] |
+//! | new entries, to the other members | if they are not committed after [`COMMIT_TIME_FACTOR`] times the usual time, and at once every [`RACE`] |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
 //! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
@@ -25,7 +25,7 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::time::Instant;
 
 use super::encoding;
-use super::forward::LONGEST_CHUNK_BYTES;
+use super::forward::MAX_CHUNK_BYTES;
 use super::types::{LogId, TypeConfig};
 use crate::replication::peer::MAX_BODY_BYTES;
 
@@ -38,14 +38,14 @@ const STEADY: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
 /// And at most so long.
-const LONGEST_HEDGE: Duration = Duration::from_millis(20);
+const MAX_HEDGE: Duration = Duration::from_millis(20);
 /// It has so many times the usual time of a commit, or else each entry would be late on ordinary disks.
-const PATIENCE: u32 = 3;
+const COMMIT_TIME_FACTOR: u32 = 3;
 /// So many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;
 const MUCH_BYTES: usize = 256 * 1024;
 // What was held back shares a frame with the next entry.
-const _: () = assert!(MUCH_BYTES + LONGEST_CHUNK_BYTES < MAX_BODY_BYTES);
+const _: () = assert!(MUCH_BYTES + MAX_CHUNK_BYTES < MAX_BODY_BYTES);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
@@ -118,7 +118,7 @@ impl Pacing {
 
     /// How long the quickest majority has for an entry.
     fn hedge(&self) -> Duration {
-        (PATIENCE * self.usual).clamp(HEDGE, LONGEST_HEDGE)
+        (COMMIT_TIME_FACTOR * self.usual).clamp(HEDGE, MAX_HEDGE)
     }
 
     /// What must be sent now.

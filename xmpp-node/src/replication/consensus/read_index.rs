@@ -18,7 +18,7 @@ use super::{Consensus, rpc};
 /// Pause after an attempt that failed, unless the leader changes.
 const RETRY: Duration = Duration::from_millis(20);
 /// How long a leader may take to answer, besides the way.
-const PATIENCE: Duration = Duration::from_millis(250);
+const TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Asks for read indexes whenever the gate is closed or a stream waits, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
@@ -69,7 +69,7 @@ async fn read_index_applied(consensus: &Consensus) -> Option<()> {
         let answer = consensus
             .peers
             .link(leader)?
-            .request(rpc::READ_INDEX, Vec::new(), times.patience(PATIENCE))
+            .request(rpc::READ_INDEX, Vec::new(), times.patience(TIMEOUT))
             .await
             .ok()?;
         rpc::decode::<u64>("read index", &answer).ok()?
@@ -83,8 +83,8 @@ async fn read_index_applied(consensus: &Consensus) -> Option<()> {
 /// The read index of this node, once a quorum has confirmed that it still leads.
 pub(super) async fn read_index(consensus: &Consensus) -> Option<u64> {
     let confirmed = consensus.raft.get_read_log_id(ReadPolicy::ReadIndex);
-    let patience = consensus.times().patience(PATIENCE);
-    let (read, _) = timeout(patience, confirmed).await.ok()?.ok()?;
+    let time_limit = consensus.times().patience(TIMEOUT);
+    let (read, _) = timeout(time_limit, confirmed).await.ok()?.ok()?;
     Some(read.index())
 }
 

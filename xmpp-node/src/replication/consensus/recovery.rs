@@ -28,7 +28,7 @@ use crate::replication::poison::{Guard, supervision};
 
 /// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
 /// in years. Numbers in JSON are exact for two million such gaps.
-const LEAP: u64 = 1 << 32;
+const INDEX_GAP: u64 = 1 << 32;
 /// Entries that are read from the log at a time.
 const READ: u64 = 1024;
 
@@ -45,7 +45,7 @@ pub(crate) async fn restore(
     applied: u64,
 ) -> anyhow::Result<()> {
     // The log is empty, so its first term is still to come.
-    let last = LogId::new_term_index(0, applied.saturating_add(LEAP));
+    let last = LogId::new_term_index(0, applied.saturating_add(INDEX_GAP));
     router.restore(cluster, last.index, Timestamp::now().unix_ms());
     write(dir, local, last, router).await
 }
@@ -104,7 +104,10 @@ pub(crate) async fn recover<T>(
         anyhow::bail!("this node has nothing to go on with");
     };
     drop(log);
-    let first = LogId::new(*last.committed_leader_id(), last.index.saturating_add(LEAP));
+    let first = LogId::new(
+        *last.committed_leader_id(),
+        last.index.saturating_add(INDEX_GAP),
+    );
     let members: Vec<u64> = members
         .nodes()
         .map(|(id, _)| *id)

@@ -27,7 +27,7 @@ pub(super) const PIECE_BYTES: usize = 512 * 1024;
 /// The largest snapshot that a node receives: twice the highest `limits.state_bytes`.
 pub(super) const SNAPSHOT_BYTES: u64 = 128 << 30;
 /// How long the receiver may take for a piece; the last one includes the installation.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a snapshot did not arrive.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +79,7 @@ pub(super) async fn send(
         let piece = run_blocking(move || from.piece(offset, PIECE_BYTES)).await?;
         let next = head.offset + piece.len() as u64;
         let pieces = vec![rpc::encode(&head), piece];
-        let answer = link.request(rpc::SNAPSHOT, pieces, PATIENCE).await?;
+        let answer = link.request(rpc::SNAPSHOT, pieces, TIMEOUT).await?;
         match rpc::decode("answer to a snapshot", &answer)? {
             Taken::Done(done) => {
                 return SnapshotResponse::of(done).ok_or(TransferError::Refused);

@@ -16,7 +16,7 @@ use super::types::Payload;
 use super::{Consensus, rpc};
 
 /// How long another member may take to answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// So many of the last entries are searched for a time stamp.
 const LAST_ENTRIES: u64 = 256;
 
@@ -46,7 +46,7 @@ impl Consensus {
         let others: Vec<_> = others.collect();
         let others = join_all(others.into_iter().map(|(name, link)| async move {
             let end = async {
-                let answer = link?.request(rpc::END, Vec::new(), PATIENCE).await.ok()?;
+                let answer = link?.request(rpc::END, Vec::new(), TIMEOUT).await.ok()?;
                 rpc::decode::<LogPosition>("end of the log", &answer).ok()
             };
             Survivor {

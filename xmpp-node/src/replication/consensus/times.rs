@@ -11,9 +11,9 @@ use std::time::Duration;
 use super::{Consensus, Timing};
 
 /// The ceiling of a configuration with a shorter grace.
-const LEAST_CEILING: Duration = Duration::from_secs(5);
+const MIN_CEILING: Duration = Duration::from_secs(5);
 /// No shorter wait is a stall, whatever the configuration: one slow sync can take most of it.
-const LEAST_STALL: Duration = Duration::from_secs(1);
+const MIN_STALL: Duration = Duration::from_secs(1);
 /// While an entry or chunk is on a long way, a further one may follow so soon.
 pub(super) const PIPELINE_PERIOD: Duration = Duration::from_millis(10);
 
@@ -39,7 +39,7 @@ pub struct Times {
 impl Timing {
     /// No timeout of openraft is longer.
     pub(super) fn ceiling(&self) -> Duration {
-        self.quorum_grace.max(LEAST_CEILING)
+        self.quorum_grace.max(MIN_CEILING)
     }
 
     /// The longest round trip at which this configuration is sure to work.
@@ -58,7 +58,7 @@ impl Timing {
             // Heartbeats are a round trip apart, and TCP needs another one to repeat a lost packet.
             election_max: self.election_max + 2 * round_trip,
             silence: self.silence + 2 * round_trip,
-            stall: (4 * self.election_max).max(LEAST_STALL) + 4 * round_trip,
+            stall: (4 * self.election_max).max(MIN_STALL) + 4 * round_trip,
             // An election, the first entry of its term and a read index.
             grace: self.quorum_grace + 10 * round_trip,
         }

@@ -137,7 +137,7 @@ pub(super) async fn keep_connected(
     while !stop.is_cancelled() {
         let target = address.borrow().clone();
         // The round trip may be unknown, or have grown while there was no connection to measure it.
-        let slack = match timeouts % PATIENT_ATTEMPT == PATIENT_ATTEMPT - 1 {
+        let slack = match timeouts % LONG_ATTEMPT == LONG_ATTEMPT - 1 {
             true => 3 * dialer.settings.connect_timeout,
             false => Duration::ZERO,
         } + core.heard().slack();
@@ -254,7 +254,7 @@ fn host_of(address: &str) -> &str {
 const MAX_ADDRESSES: usize = 8;
 
 /// Of so many attempts in a row that time out, the last one waits longer.
-const PATIENT_ATTEMPT: u64 = 4;
+const LONG_ATTEMPT: u64 = 4;
 
 /// When the peer dials us, our own attempt has so much time left, and four round trips. After that it is given up, and the address is
 /// resolved anew.

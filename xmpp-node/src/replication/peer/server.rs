@@ -37,14 +37,14 @@ pub(super) struct Server {
     pub(super) service: Arc<dyn Service>,
     pub(super) tasks: TaskTracker,
     pub(super) stop: CancellationToken,
-    pub(super) refusals: Arc<Refusals>,
+    pub(super) refusals: Arc<RejectionLog>,
 }
 
 impl Server {
     /// Accepts until `stop`.
     pub(super) async fn run(self, listener: TcpListener) {
         let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
-        let mut pause = ACCEPT_PAUSE_FIRST;
+        let mut pause = MIN_ACCEPT_PAUSE;
         let mut failures = Repeats::default();
         loop {
             let place = tokio::select! {
@@ -58,7 +58,7 @@ impl Server {
             };
             match accepted {
                 Ok((tcp, from)) => {
-                    pause = ACCEPT_PAUSE_FIRST;
+                    pause = MIN_ACCEPT_PAUSE;
                     self.registry.dialled.store(true, Ordering::Relaxed);
                     self.tasks
                         .spawn(self.clone().serve(tcp, from.ip().to_canonical(), place));
@@ -72,7 +72,7 @@ impl Server {
                         () = sleep(pause) => {}
                         () = self.stop.cancelled() => return,
                     }
-                    pause = (pause * 2).min(ACCEPT_PAUSE_MOST);
+                    pause = (pause * 2).min(MAX_ACCEPT_PAUSE);
                 }
             }
         }
@@ -166,9 +166,9 @@ impl Drop for Held {
 /// The last failed handshake of each address, so that the same one is logged once and not at each
 /// attempt.
 #[derive(Debug, Default)]
-pub(super) struct Refusals(Mutex<HashMap<IpAddr, String>>);
+pub(super) struct RejectionLog(Mutex<HashMap<IpAddr, String>>);
 
-impl Refusals {
+impl RejectionLog {
     fn tell(&self, from: IpAddr, error: &DialError) {
         // No member comes without a certificate. The doctor does, and hangs up when it has seen ours.
         if let DialError::Handshake(cause) = error
@@ -203,7 +203,7 @@ impl Refusals {
 const MAX_REFUSALS: usize = 64;
 
 /// Pause after the first failed accept.
-const ACCEPT_PAUSE_FIRST: Duration = Duration::from_millis(5);
+const MIN_ACCEPT_PAUSE: Duration = Duration::from_millis(5);
 
 /// Longest pause after a failed accept.
-const ACCEPT_PAUSE_MOST: Duration = Duration::from_secs(1);
+const MAX_ACCEPT_PAUSE: Duration = Duration::from_secs(1);

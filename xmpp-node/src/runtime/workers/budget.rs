@@ -28,7 +28,7 @@ impl Budget {
     /// `limit` is in cores.
     fn new(cores: usize, limit: Option<f64>) -> Self {
         let share = limit.map_or(f64::INFINITY, |limit| (limit / 2.0).max(limit - 1.0));
-        let threads = cores.min(MOST_THREADS).min(share.ceil() as usize);
+        let threads = cores.min(MAX_THREADS).min(share.ceil() as usize);
         Self {
             threads,
             duty: (share / threads as f64).min(1.0),
@@ -37,7 +37,7 @@ impl Budget {
 
     /// How long a worker rests after a job that took so long.
     pub(super) fn rest_after(self, took: Duration) -> Duration {
-        took.min(LONGEST_JOB).mul_f64(1.0 / self.duty - 1.0)
+        took.min(MAX_JOB_TIME).mul_f64(1.0 / self.duty - 1.0)
     }
 }
 
@@ -71,9 +71,9 @@ fn cpu_limit(read: impl Fn(&Path) -> Option<String>) -> Option<f64> {
 }
 
 /// More workers would finish handshakes faster than the serving thread takes the streams.
-const MOST_THREADS: usize = 8;
+const MAX_THREADS: usize = 8;
 /// A job that took longer was interrupted, and used no CPU time meanwhile.
-const LONGEST_JOB: Duration = Duration::from_millis(20);
+const MAX_JOB_TIME: Duration = Duration::from_millis(20);
 
 #[cfg(test)]
 mod tests {

@@ -13,7 +13,7 @@ use ring::digest::{SHA256, digest};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::Secret;
 
-pub(crate) use self::register::{Refusal, Register};
+pub(crate) use self::register::{InvitationError, Register};
 
 /// An invitation. `Debug` never prints its secret.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -146,12 +146,12 @@ impl Named {
 
 /// Accepts the peers that the bundle trusts, at either end of a connection.
 #[derive(Debug)]
-pub(super) struct PinJudge {
+pub(super) struct PinVerifier {
     pins: Arc<Pins>,
     expected: Option<String>,
 }
 
-impl PinJudge {
+impl PinVerifier {
     /// For a connection to the node with this name, or to any node. The name is checked if the certificate contains
     /// one.
     pub(super) fn new(pins: Arc<Pins>, node: Option<&str>) -> Self {
@@ -162,7 +162,7 @@ impl PinJudge {
     }
 }
 
-impl Judge for PinJudge {
+impl Judge for PinVerifier {
     fn judge(&self, shown: &Shown<'_>) -> Result<(), Error> {
         self.pins.judge(shown, self.expected.as_deref())
     }

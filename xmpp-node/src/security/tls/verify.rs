@@ -10,18 +10,18 @@ use xmpp_node_client::tls::{Judge, RoleError, Shown};
 
 /// Accepts certificates of the internal CA with a role that the port accepts.
 #[derive(Debug)]
-pub(super) struct RoleJudge {
+pub(super) struct RoleVerifier {
     chain: Arc<dyn ClientCertVerifier>,
     accepts: fn(Role) -> bool,
 }
 
-impl RoleJudge {
+impl RoleVerifier {
     pub(super) fn new(chain: Arc<dyn ClientCertVerifier>, accepts: fn(Role) -> bool) -> Self {
         Self { chain, accepts }
     }
 }
 
-impl Judge for RoleJudge {
+impl Judge for RoleVerifier {
     fn judge(&self, shown: &Shown<'_>) -> Result<(), Error> {
         self.chain
             .verify_client_cert(shown.certificate, shown.intermediates, shown.now)?;

@@ -7,7 +7,7 @@ use xmpp_core::ns;
 use xmpp_core::router::{Command, Level, Limits};
 use xmpp_node_api::config::{Clients, Timing};
 
-use super::{Client, DIES, LIVES, OTHER, PATIENCE, at_desk, plain};
+use super::{Client, DIES, LIVES, OTHER, TIMEOUT_MS, at_desk, plain};
 use crate::connection::Welcome;
 use crate::simulation::host::{DOMAIN, Setup};
 use crate::simulation::world::World;
@@ -125,7 +125,7 @@ fn cluster(detach_timeout: Option<Duration>) -> (World, Client) {
         ..super::setup()
     };
     let mut world = World::of(7, Some(3), setup);
-    world.until("the level rises", PATIENCE, |world| {
+    world.until("the level rises", TIMEOUT_MS, |world| {
         let mut nodes = world.hosts.iter().filter_map(|host| host.node());
         nodes.all(|node| node.streams.applied.router().level() == Level::NEWEST)
     });

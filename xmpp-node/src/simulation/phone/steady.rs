@@ -1,6 +1,6 @@
 //! Steady traffic of clients, during which the leader tells only those nodes of a commit at once that wait for it.
 
-use super::{Client, PATIENCE, add_user, script};
+use super::{Client, TIMEOUT_MS, add_user, script};
 use crate::simulation::host::Setup;
 use crate::simulation::world::World;
 
@@ -28,7 +28,7 @@ fn cluster() -> (World, usize, [Client; 3]) {
 fn write(world: &mut World, clients: &mut [Client; 3], [from, to]: [usize; 2], apart: u64) -> u64 {
     clients[to].bodies.clear();
     let (mut sent, mut took) = (Vec::new(), Vec::new());
-    let end = world.now + PATIENCE;
+    let end = world.now + TIMEOUT_MS;
     while took.len() < MESSAGES {
         if sent.len() < MESSAGES && world.now.is_multiple_of(apart) {
             let text = format!("<message to='user{to}@example.test'><body>hi</body></message>");

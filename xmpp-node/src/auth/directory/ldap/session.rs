@@ -2,7 +2,7 @@
 //!
 //! Referrals are not followed: Active Directory adds some to each search from the top of a domain.
 //!
-//! Bounds: a listing comes in pages (RFC 2696), has [`ENTRIES`] entries, and may pause for [`PATIENCE`].
+//! Bounds: a listing comes in pages (RFC 2696), has [`ENTRIES`] entries, and may pause for [`TIMEOUT`].
 
 mod trial;
 
@@ -21,7 +21,7 @@ use super::{Ldap, faults};
 use crate::auth::directory::{Person, membership};
 
 const ENTRIES: usize = 1_000_000;
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// The usual limit of OpenLDAP.
 const PAGE: i32 = 500;
 /// The most entries that are read for one name, and the most groups of one user.
@@ -312,7 +312,7 @@ impl Session<'_> {
         ];
         let mut handle = self.handle.clone();
         let mut entries = handle
-            .with_timeout(PATIENCE)
+            .with_timeout(TIMEOUT)
             .streaming_search_with(adapters, base, Scope::Subtree, filter, attributes)
             .await?;
         for _ in 0..most {

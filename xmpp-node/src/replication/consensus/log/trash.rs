@@ -14,7 +14,7 @@ use super::segment::remove;
 /// Each step frees so much more than was written since the one before.
 const STEP_BYTES: u64 = 256 << 10;
 /// Further segments are freed at once.
-const MOST_FILES: usize = 64;
+const MAX_FILES: usize = 64;
 
 /// Deleted files with their lengths. Dropping it frees the rest, as does the end of the process.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl Trash {
         if let Ok(file) = file
             && let Ok(found) = file.metadata()
             && found.nlink() == 0
-            && self.0.len() < MOST_FILES
+            && self.0.len() < MAX_FILES
         {
             self.0.push((file, found.len()));
         }

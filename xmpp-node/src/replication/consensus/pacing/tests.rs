@@ -138,10 +138,10 @@ fn the_time_for_a_commit_follows_the_disks_but_not_a_single_stall() {
     let (messages, hedge) = commits(100, 2 * HEDGE);
     assert_eq!(messages, 5, "one for each HOLD");
     assert!((5 * HEDGE..=6 * HEDGE).contains(&hedge), "{hedge:?}");
-    let (messages, hedge) = commits(1, LONGEST_HEDGE / 2);
+    let (messages, hedge) = commits(1, MAX_HEDGE / 2);
     assert!(messages == 1 && hedge < 8 * HEDGE, "{messages}, {hedge:?}");
     assert_eq!(commits(40, HEDGE / 10).1, HEDGE);
-    assert_eq!(commits(40, HOLD).1, LONGEST_HEDGE);
+    assert_eq!(commits(40, HOLD).1, MAX_HEDGE);
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! CA, which must be the one that the invitation pins. Only then does the host send a request. Each side sends one JSON text
 //! and closes its direction.
 //!
-//! Bounds: [`PATIENCE`] for the whole exchange, and [`MAX_ANSWER_BYTES`].
+//! Bounds: [`TIMEOUT`] for the whole exchange, and [`MAX_ANSWER_BYTES`].
 
 use std::io;
 use std::net::IpAddr;
@@ -84,7 +84,7 @@ impl Invitation {
             name: name.to_owned(),
             certificate_request,
         };
-        let exchanged = timeout(PATIENCE, self.exchange(&request)).await;
+        let exchanged = timeout(TIMEOUT, self.exchange(&request)).await;
         let (answer, own) = exchanged.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
         let answer: Result<Enrolled, AdminError> =
             serde_json::from_slice(&answer).map_err(|_| EnrolmentError::Malformed)?;
@@ -137,7 +137,7 @@ impl From<io::Error> for EnrolmentError {
     }
 }
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// The file of the web pages has at most 64 KiB.
 const MAX_ANSWER_BYTES: u64 = 256 * 1024;
 

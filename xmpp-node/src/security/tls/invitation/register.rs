@@ -42,7 +42,7 @@ struct Wrong {
 
 /// Why an invitation is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum InvitationError {
     #[error(
         "the invitation is unknown: it was copied wrongly, or the member that made it has restarted since"
     )]
@@ -87,22 +87,22 @@ impl Register {
         cluster: &str,
         from: IpAddr,
         now: Timestamp,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), InvitationError> {
         let (source, now_ms) = (self.hasher.hash_one(from), now.unix_ms());
         if let Some(wrong) = self.wrong.get(source) {
             let passed = Duration::from_millis(now_ms.abs_diff(wrong.last_ms));
-            let wait = delay(wrong.count, FREE_ATTEMPTS, FIRST_WAIT, LONGEST_WAIT);
+            let wait = delay(wrong.count, FREE_ATTEMPTS, FIRST_WAIT, MAX_WAIT);
             if let Some(wait) = wait.filter(|wait| passed < *wait) {
                 let seconds = wait.as_secs() - passed.as_secs();
-                return Err(Refusal::Throttled { seconds });
+                return Err(InvitationError::Throttled { seconds });
             }
         }
         let shown = hash(secret);
         let is_shown = |it: &&Made| bool::from(it.hash.as_ref().ct_eq(shown.as_ref()));
         let found = self.made.iter().find(is_shown);
         match found.filter(|it| it.cluster == cluster) {
-            Some(made) if made.is_revoked => Err(Refusal::Revoked),
-            Some(made) if made.expires <= now => Err(Refusal::Expired(made.expires)),
+            Some(made) if made.is_revoked => Err(InvitationError::Revoked),
+            Some(made) if made.expires <= now => Err(InvitationError::Expired(made.expires)),
             Some(_) => {
                 self.wrong.remove(source);
                 Ok(())
@@ -110,7 +110,7 @@ impl Register {
             None => {
                 let wrong = self.wrong.entry(source, Wrong::default());
                 (wrong.count, wrong.last_ms) = (wrong.count.saturating_add(1), now_ms);
-                Err(Refusal::Unknown)
+                Err(InvitationError::Unknown)
             }
         }
     }
@@ -122,10 +122,10 @@ impl Expires for Wrong {
     }
 }
 
-impl From<Refusal> for AdminError {
-    fn from(refusal: Refusal) -> Self {
+impl From<InvitationError> for AdminError {
+    fn from(refusal: InvitationError) -> Self {
         let fix = match refusal {
-            Refusal::Throttled { seconds } => format!("try again in {seconds} s"),
+            InvitationError::Throttled { seconds } => format!("try again in {seconds} s"),
             _ => "`xmpp invite` on any member makes a new one".to_owned(),
         };
         Self::new(ErrorCode::Forbidden, refusal.to_string()).with_fix(fix)
@@ -140,7 +140,7 @@ const KEPT: usize = 64;
 const SOURCES: usize = 1_024;
 const FREE_ATTEMPTS: u32 = 5;
 const FIRST_WAIT: Duration = Duration::from_secs(1);
-const LONGEST_WAIT: Duration = Duration::from_secs(60);
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
 mod tests {
@@ -170,12 +170,12 @@ mod tests {
         for (shown, cluster, now, expected) in [
             ("valid", "ours", 30, Ok(())),
             ("valid", "ours", 99, Ok(())),
-            ("valid", "ours", 100, Err(Refusal::Expired(at(100)))),
-            ("valid", "another", 30, Err(Refusal::Unknown)),
-            ("old", "ours", 30, Err(Refusal::Expired(at(10)))),
-            ("revoked", "ours", 30, Err(Refusal::Revoked)),
-            ("vali", "ours", 30, Err(Refusal::Unknown)),
-            ("", "ours", 30, Err(Refusal::Unknown)),
+            ("valid", "ours", 100, Err(InvitationError::Expired(at(100)))),
+            ("valid", "another", 30, Err(InvitationError::Unknown)),
+            ("old", "ours", 30, Err(InvitationError::Expired(at(10)))),
+            ("revoked", "ours", 30, Err(InvitationError::Revoked)),
+            ("vali", "ours", 30, Err(InvitationError::Unknown)),
+            ("", "ours", 30, Err(InvitationError::Unknown)),
         ] {
             let found = register.admit(&secret(shown), cluster, host(1), at(now));
             assert_eq!(found, expected, "{shown} for {cluster} at {now}");
@@ -188,12 +188,18 @@ mod tests {
         register.add(&secret("valid"), "ours", at(100));
         let mut show = |text, from, now| register.admit(&secret(text), "ours", host(from), at(now));
         for _ in 0..5 {
-            assert_eq!(show("wrong", 1, 0), Err(Refusal::Unknown));
+            assert_eq!(show("wrong", 1, 0), Err(InvitationError::Unknown));
         }
-        assert_eq!(show("valid", 1, 0), Err(Refusal::Throttled { seconds: 1 }));
+        assert_eq!(
+            show("valid", 1, 0),
+            Err(InvitationError::Throttled { seconds: 1 })
+        );
         assert_eq!(show("valid", 2, 0), Ok(()));
-        assert_eq!(show("wrong", 1, 1), Err(Refusal::Unknown));
-        assert_eq!(show("valid", 1, 1), Err(Refusal::Throttled { seconds: 2 }));
+        assert_eq!(show("wrong", 1, 1), Err(InvitationError::Unknown));
+        assert_eq!(
+            show("valid", 1, 1),
+            Err(InvitationError::Throttled { seconds: 2 })
+        );
         assert_eq!(show("valid", 1, 3), Ok(()));
     }
 
@@ -204,6 +210,9 @@ mod tests {
             register.add(&secret(&number.to_string()), "ours", at(100));
         }
         let mut show = |text| register.admit(&secret(text), "ours", host(1), at(0));
-        assert_eq!((show("0"), show("1")), (Err(Refusal::Unknown), Ok(())));
+        assert_eq!(
+            (show("0"), show("1")),
+            (Err(InvitationError::Unknown), Ok(()))
+        );
     }
 }
