@@ -139,7 +139,7 @@ secret = "turn"
         ends = int(time.time()) + 600
         good = token(b"app secret", room="hall", aud="jitsi", exp=ends, context={"user": {"name": "Ann"}})
         for bad, reason in (
-            (url, "a token is needed"),
+            (url, "a token is required"),
             (f"{url}?token={token(b'app secret', room='hall', aud='jitsi', exp=1)}", "has expired"),
             (f"{url}?token={token(b'x', room='hall', aud='jitsi')}", "unknown key"),
         ):

@@ -129,7 +129,7 @@ async def test_half_of_the_largest_room_dies_with_its_node(cluster: Cluster, roo
 async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: Cluster, rooms: str) -> None:
     leader, (other, behind) = await cluster.whole()
     log = behind.log
-    installed = log.read_text().count("caught up by a snapshot")
+    installed = log.read_text().count("caught up from a snapshot")
     presence = f"<status>{'x' * 3000}</status>"  # as long as that of Jitsi Meet
     with behind.frozen():
         guests = await connected([Guest(cluster, number) for number in range(1000)], [leader, other])
@@ -155,7 +155,7 @@ async def test_a_snapshot_of_a_thousand_rooms_of_ten_is_taken_and_sent(cluster: 
                 guests[0].send(f"<message to='r1-0@{rooms}/0'><body>{'x' * 200_000}</body></message>")
                 await eventually(lambda: guests[0].messages > heard, "the log grows")
     async with unnoticed(cluster, leader, "it is sent"):
-        await eventually(lambda: log.read_text().count("caught up by a snapshot") > installed, "it arrives", within=60)
+        await eventually(lambda: log.read_text().count("caught up from a snapshot") > installed, "it arrives", within=60)
     await cluster.whole()
     assert [behind.metric(name) for name in ("xmpp_rooms", "xmpp_room_occupants")] == [1000, 10_000]
     async with unnoticed(cluster, leader, "8000 occupants leave at once"):

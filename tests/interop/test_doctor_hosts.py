@@ -232,7 +232,7 @@ def test_a_node_that_claims_the_address_of_another_is_found_and_not_taken_in(hos
     wait_until(lambda: wrong.status()["role"] == "uninitialized", "it is empty")
     join = [hosts.binaries / "xmpp", "--socket", wrong.socket, "cluster", "join", leader.address]
     refused = wrong.run(*join)
-    assert refused.returncode == 1 and f"is the address of {leader.name}: `xmpp listen`" in refused.stderr, refused
+    assert refused.returncode == 1 and f"is the address of {leader.name}: set another address with `xmpp listen`" in refused.stderr, refused
     assert len(leader.status()["peers"]) == 1, "it was not taken in"
     file.write_text(text)
     wrong.restart()

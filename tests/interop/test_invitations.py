@@ -121,8 +121,8 @@ def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
     brief = site.do(1, "invite", "--valid-for", "1s")
     wrong = f"{address}/{pin}/{'x' * 32}"
     for words, code, expected in [
-        (["join", good[:-1]], 2, "is cut off"),
-        (["join", secret], 2, "is no invitation"),
+        (["join", good[:-1]], 2, "is truncated"),
+        (["join", secret], 2, "invalid invitation"),
         (["join", wrong], 1, "is unknown"),
         (["join", f"{address}/{'0' * 64}/{secret}"], 1, "its secret was not sent"),
         (["join", f"127.0.31.1:{5221 + site.offset}/{pin}/{secret}"], 1, "the handshake failed"),
@@ -155,8 +155,8 @@ def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
     assert "the certificate request" in answer(json.dumps({"secret": secret, "name": "b", "certificate_request": "none"}))
 
     wait_until(lambda: datetime.now(UTC) > datetime.fromisoformat(brief["expires"]), "its time is over")
-    assert "has expired at" in site.refused(2, "join", brief["invitation"])
-    wait_until(lambda: "too many wrong invitations" in site.refused(2, "join", wrong), "the address must wait")
+    assert "invitation expired at" in site.refused(2, "join", brief["invitation"])
+    wait_until(lambda: "too many invalid invitations" in site.refused(2, "join", wrong), "the address must wait")
 
 
 def interrupt(site: Site, n: int, *words: str) -> str:

@@ -147,7 +147,7 @@ async def test_issuer_audience_subject_and_room_decide_and_the_domain_names_its_
     async with installation(cluster, None, False, **settings):
         assert await refusal(cluster, DOMAIN, token(iss="portal", aud=["other", "phones"])) is None
         for given, reason in (
-            ("", "a token is needed"), ("a.b", "malformed"), (token("another " + SECRET), "unknown key"), (token(exp=1), "expired"),
+            ("", "a token is required"), ("a.b", "malformed"), (token("another " + SECRET), "unknown key"), (token(exp=1), "expired"),
             (token(iss="stranger"), "(iss)"), (token(aud="other"), "(aud)"), (token(room=None), "(room)"),
         ):
             assert reason in await refusal(cluster, DOMAIN, given)

@@ -247,7 +247,7 @@ async def test_wrong_settings_are_named_by_the_command_and_by_the_doctor(
         ({"--ldap-url": slapd.url.replace("ldap:", "ldaps:")}, SECRET, "usually 636"),
         ({"--ldap-url": f"ldap://127.0.0.1:{slapd.port + 9}"}, SECRET, "cannot be reached"),
         ({"--ldap-base": f"ou=none,{BASE}"}, SECRET, "ldap.base: "),
-        ({"--ldap-filter": "(uid=%u"}, SECRET, "ldap.filter: is no filter"),
+        ({"--ldap-filter": "(uid=%u"}, SECRET, "ldap.filter: must be an LDAP filter"),
         ({"--ldap-filter": "(mail=%u)"}, SECRET, "ldap.filter: "),
         ({"--ldap-id-attribute": "objectGUID"}, SECRET, "ldap.id_attribute: "),
         ({"--login-groups": "(cn=none)"}, SECRET, "ldap.login_groups: "),

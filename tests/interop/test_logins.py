@@ -41,7 +41,7 @@ async def test_tokens_of_an_issuer_whose_keys_rotate(harness: Harness) -> None:
         async with harness.node() as node:
             rules = ["--oidc-audience", "xmpp", "--login-groups", "staff", "--shared-groups", "sales", "--passwords=false"]
             trusted = [*rules, "--directory-ca-file", str(authority.certificate)]
-            for url, more, expected in [(issuer.url, rules, "certificate"), (issuer.url + "/", trusted, "calls itself")]:
+            for url, more, expected in [(issuer.url, rules, "certificate"), (issuer.url + "/", trusted, "reports the issuer")]:
                 with pytest.raises(ValueError, match=f"oidc.issuer: .*{expected}"):
                     node.xmpp("domain", "set", node.domain, "--oidc-issuer", url, *more)
             node.xmpp("domain", "set", node.domain, "--oidc-issuer", issuer.url, *trusted)

@@ -15,7 +15,7 @@ async def newcomer(cluster, node, bridge):
 
 def evictions(cluster):
     """How often a leader has taken a name from a holder that did not answer its probe."""
-    return cluster.logs().count("its name goes to the newcomer")
+    return cluster.logs().count("a new stream replaces it")
 
 
 async def test_a_second_stream_of_a_living_name_is_refused_on_every_node(cluster):

@@ -161,7 +161,7 @@ async def test_a_bucket_with_a_private_ca_needs_that_ca(harness: Harness, tmp_pa
     with buckets.mock(port, authority.issue("bucket", "IP:127.0.0.1")) as bucket:
         settings = bucket.settings(endpoint=f"https://127.0.0.1:{port}")
         async with harness.node() as node:
-            for ca, fault in [({}, "UnknownIssuer"), ({"ca": "no certificate"}, "its CA")]:
+            for ca, fault in [({}, "UnknownIssuer"), ({"ca": "no certificate"}, "invalid CA")]:
                 with pytest.raises(Refused, match=fault):
                     admin(node, "set_chat", upload={"url": "https://chat.example.test", "bucket": settings | ca})
             settings["ca"] = authority.certificate.read_text()
@@ -172,7 +172,7 @@ async def test_a_bucket_that_anybody_can_read_is_refused(harness: Harness) -> No
     with buckets.mock(harness.port + 50) as bucket:
         bucket.is_public = True
         async with harness.node() as node:
-            with pytest.raises(Refused, match="anybody can read it"):
+            with pytest.raises(Refused, match="publicly readable"):
                 admin(node, "set_chat", upload={"url": "https://chat.example.test", "bucket": bucket.settings()})
         assert bucket.objects == {}
 

@@ -601,7 +601,7 @@ impl Connection {
         }
         if self.expires.is_some_and(|expires| now >= expires) {
             // A peer with a new certificate connects again (RFC 6120, 13.7.2.3).
-            let text = "the certificate that you showed has expired";
+            let text = "your certificate has expired";
             self.close(StreamError::new(StreamCondition::Reset).with_text(text));
             return;
         }

@@ -203,13 +203,13 @@ impl Store {
                 let seconds = since.elapsed().as_secs();
                 (
                     StoreState::Slow,
-                    Some(format!("a write has not ended for {seconds} s")),
+                    Some(format!("a write has been stalled for {seconds} s")),
                 )
             }
             (Some((state, cause)), ..) => (*state, Some(cause.clone())),
             _ if shared.behind_since.is_some_and(|it| it.elapsed() >= SLOW) => (
                 StoreState::Slow,
-                Some("records come faster than it writes them".to_owned()),
+                Some("records arrive faster than the store can write them".to_owned()),
             ),
             _ if *self.written.borrow() < trimmed => (StoreState::Filling, None),
             _ => (StoreState::Complete, None),

@@ -125,7 +125,7 @@ fn a_node_waits_for_the_right_time() {
     let checked = node(&["--check", "--config", &path(&dir)]);
     assert_eq!(checked.status.code(), Some(1));
     let (mut node, mut line) = start(&["--config", &path(&dir)]);
-    while !line().contains("waiting until it is right") {}
+    while !line().contains("waiting for the clock") {}
     while !line().contains("name=\"xmpp1\"") {}
     node.kill().expect("it is ours");
     node.wait().expect("it is ours");

@@ -321,7 +321,7 @@ async fn a_change_of_who_votes_that_was_cut_off_is_finished() -> Result<()> {
     let finished = async || {
         (0..3).any(|node| {
             lab.log(node)
-                .is_ok_and(|log| log.contains("finished a change of who votes"))
+                .is_ok_and(|log| log.contains("completed an interrupted membership change"))
         })
     };
     until("one set of voters decides", finished).await?;

@@ -180,7 +180,7 @@ async fn a_backup_brings_everything_back_after_all_disks_were_lost() -> Result<(
     lab.cluster.start_node(2)?;
     let refused = async || {
         let log = lab.log(2).unwrap_or_default();
-        log.contains("is not this cluster")
+        log.contains("does not match this cluster")
     };
     until("the former member is refused", refused).await?;
     ensure!(lab.status(2).await?.cluster_id == before.cluster_id);

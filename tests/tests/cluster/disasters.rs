@@ -312,7 +312,7 @@ async fn a_clone_beside_its_original_takes_no_part() -> Result<()> {
         let log = fs::read_to_string(&log).unwrap_or_default();
         log.contains("another process runs as the same member")
             && log.contains("is alive; names are unique")
-            && log.contains("it waits for `xmpp cluster join`")
+            && log.contains("waiting for `xmpp cluster join`")
     };
     until("the clone is refused", gave_up).await?;
     lab.leader().await?;

@@ -129,7 +129,11 @@ async fn a_leader_that_is_stopped_hands_over_and_says_goodbye() -> Result<()> {
         let process = lab.cluster.process(leader).expect("it was started");
         let exit = process.exit().expect("it was waited for");
         ensure!(exit.success(), "{exit} after {took:?}:\n{}", process.tail());
-        ensure!(!process.tail().contains("under way"), "{}", process.tail());
+        ensure!(
+            !process.tail().contains("pending commands"),
+            "{}",
+            process.tail()
+        );
         until("its bridge moved", async || {
             home.counters().streams > streams
         })

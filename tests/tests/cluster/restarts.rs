@@ -95,7 +95,7 @@ async fn a_node_that_lost_its_disk_joins_once_there_is_a_majority_again() -> Res
     lab.cluster.start_node(lost)?;
     let asked = async || {
         lab.log(lost)
-            .is_ok_and(|log| log.contains("not taken in yet"))
+            .is_ok_and(|log| log.contains("not admitted to the cluster yet"))
     };
     until("it was turned away", asked).await?;
     lab.cluster.start_node(away)?;
@@ -146,7 +146,7 @@ async fn a_node_catches_up_by_snapshot_while_it_hosts_streams() -> Result<()> {
         let log = lab.log(node)?;
         let installed = log
             .lines()
-            .filter(|line| line.contains("caught up by a snapshot"));
+            .filter(|line| line.contains("caught up from a snapshot"));
         let installed: Vec<_> = installed.collect();
         println!("node {node} was at {behind}: {installed:?}");
         ensure!(installed.len() == 1, "{installed:?}");
@@ -230,7 +230,7 @@ async fn nodes_that_stop_together_do_not_wait_for_each_other() -> Result<()> {
         let status = process.exit().context("it ended")?;
         ensure!(status.success(), "{status}: {}", process.tail());
         let log = lab.log(node)?;
-        for fault in ["could not be handed over", "under way"] {
+        for fault in ["leadership transfer failed", "pending commands"] {
             ensure!(!log.contains(fault), "{}", process.tail());
         }
     }

@@ -153,7 +153,7 @@ impl Directory {
     async fn admit(users: &Users<'_>, person: Person) -> Login {
         let admitted = users.admit(&person).await;
         if let Err(refusal) = &admitted {
-            warn!(user = person.local, domain = users.domain, %refusal, "the directory accepts a user, but not everything could be done");
+            warn!(user = person.local, domain = users.domain, %refusal, "the directory accepted a user, but the cluster could not fully update the account");
         }
         match admitted {
             Ok(()) | Err(UpdateError::GroupFull) => users.login(person),

@@ -120,8 +120,12 @@ impl Domains {
             .as_ref()
             .and_then(|key| key.open(&label(name), &settings.sealed).ok());
         let sealed = opened.and_then(|it| serde_json::from_slice(it.expose_secret()).ok());
-        let sealed: Sealed = sealed
-            .ok_or_else(|| Fault::new("settings", "do not open with this node's sealing key"))?;
+        let sealed: Sealed = sealed.ok_or_else(|| {
+            Fault::new(
+                "settings",
+                "cannot be decrypted with this node's sealing key",
+            )
+        })?;
         match sealed {
             Sealed::Whole(settings) => Served::new(settings),
             Sealed::Partial { without_anonymous } => {

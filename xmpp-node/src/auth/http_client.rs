@@ -82,7 +82,7 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, String> {
     while let Some(chunk) = response.chunk().await.map_err(causes)? {
         body.extend_from_slice(&chunk);
         if body.len() > MAX_BYTES {
-            return Err("the answer is longer than 256 KiB".to_owned());
+            return Err("the response is larger than 256 KiB".to_owned());
         }
     }
     Ok(body)

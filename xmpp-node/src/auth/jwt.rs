@@ -48,18 +48,18 @@ const FEATURES: usize = 64;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// There is none.
-    #[error("a token is needed: give it as `token` in the URL of the WebSocket")]
+    #[error("a token is required: pass it as the `token` parameter of the WebSocket URL")]
     Missing,
     /// It cannot be read.
     #[error("the token is malformed: {0}")]
     Malformed(&'static str),
     /// No key fits.
     #[error(
-        "the token is signed by an unknown key, or changed, or its algorithm {0} is not that of the key"
+        "the token is signed by an unknown key, was modified, or uses an algorithm ({0}) that does not match the key"
     )]
     Signature(String),
     /// Its key is not at hand.
-    #[error("the key of the token is unknown to its server (kid), or that does not answer")]
+    #[error("the key server is unreachable or does not have the token's key (kid)")]
     NoKey,
     /// Its time is over.
     #[error("the token has expired (exp)")]
@@ -68,18 +68,16 @@ pub enum TokenError {
     #[error("the token is not valid yet (nbf)")]
     Early,
     /// Another issuer.
-    #[error("the token is not from the issuer that is trusted here (iss)")]
+    #[error("the token is not from a trusted issuer (iss)")]
     Issuer,
     /// Another recipient.
-    #[error("the token is for somebody else (aud)")]
+    #[error("the token is for another audience (aud)")]
     Audience,
     /// No room.
-    #[error("the token names no room (room)")]
+    #[error("the token does not specify a room (room)")]
     Room,
     /// No room can have the name.
-    #[error(
-        "the token names a room that cannot exist: its name is too long, or has an apostrophe (room)"
-    )]
+    #[error("the room name in the token is too long or contains an apostrophe (room)")]
     RoomName,
 }
 
@@ -129,7 +127,7 @@ impl Tokens {
             (None, None) if config.jwks_url.is_some() || config.key_server.is_some() => {
                 Self::new(&rules)?
             }
-            (None, None) => return Err(Fault::new("clients.token", "names no key")),
+            (None, None) => return Err(Fault::new("clients.token", "specifies no key")),
         };
         // In these two, `*` is a value like any other.
         tokens.audiences.extend(config.audience.clone());
@@ -305,10 +303,10 @@ impl Tokens {
                 .map(|it| it.as_f64().ok_or(TokenError::Malformed(fault)))
                 .transpose()
         };
-        if time("exp", "the claim exp is no number")?.is_some_and(|exp| now >= exp + leeway) {
+        if time("exp", "the claim exp is not a number")?.is_some_and(|exp| now >= exp + leeway) {
             return Err(TokenError::Expired);
         }
-        if time("nbf", "the claim nbf is no number")?.is_some_and(|nbf| now + leeway < nbf) {
+        if time("nbf", "the claim nbf is not a number")?.is_some_and(|nbf| now + leeway < nbf) {
             return Err(TokenError::Early);
         }
         let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);

@@ -35,7 +35,10 @@ impl<T> KeyFile<T> {
     /// The content in force.
     pub(crate) fn current(&self) -> Arc<T> {
         if let Err(reason) = self.watched.refresh(|| load(&self.path, self.parse)) {
-            tracing::warn!(reason, "not read again: the old content stays in force");
+            tracing::warn!(
+                reason,
+                "cannot reload the key file; the previous keys remain in use"
+            );
         }
         self.watched.value()
     }

@@ -26,34 +26,34 @@ use xmpp_node_api::version::VERSION;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// An XMPP server that forms a resilient cluster with others.
+/// Run one node of a fault-tolerant XMPP cluster.
 #[derive(Debug, Parser)]
 #[command(name = "xmpp-node", version = VERSION)]
 struct Arguments {
-    /// Configuration file, TOML.
+    /// Path of the TOML configuration file.
     #[arg(long, value_name = "FILE", env = "XMPP_CONFIG")]
     config: PathBuf,
-    /// Only check the configuration and the files that it names.
+    /// Validate the configuration and the files that it references, then exit.
     #[arg(long)]
     check: bool,
-    /// Stop, as on SIGTERM, when standard input ends. The process that starts the node keeps the other end of a pipe, so
-    /// the node ends with it.
+    /// Shut down gracefully when standard input is closed. Use this with a pipe to stop the node when its parent
+    /// process exits.
     #[arg(long)]
     exit_with_parent: bool,
-    /// The threads that always serve streams, beside the one for consensus; 0 for none [default: one for each core but one while
-    /// the node is busy, and none with two cores].
+    /// Number of threads for connections, in addition to the consensus thread; 0 disables them [default: the number of cores
+    /// minus one, used only under load; 0 with two cores].
     #[arg(long, value_name = "N", env = "XMPP_NODE_THREADS", value_parser = clap::value_parser!(u8))]
     threads: Option<u8>,
-    /// The seconds after which a step of the log that has not returned halts the node.
+    /// Halt the node if applying one step of the Raft log takes longer than this timeout.
     #[arg(long, value_name = "SECONDS", env = "XMPP_NODE_APPLY_TIMEOUT", default_value_t = supervision::DEFAULT_TIMEOUT.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
     apply_timeout: u64,
-    /// What to log, such as `info` or `warn,xmpp_node=debug`.
+    /// Log filter, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
-    /// The file to which standard error was sent. It is opened anew on SIGHUP, and when it has more than 16 MiB.
+    /// The file that standard error is redirected to. The node reopens it on SIGHUP and rotates it at 16 MiB.
     #[arg(long, value_name = "FILE", env = "XMPP_LOG_FILE")]
     log_file: Option<PathBuf>,
-    /// How the log on standard error is written.
+    /// Format of the log on standard error.
     #[arg(
         long,
         value_name = "FORMAT",
@@ -67,9 +67,9 @@ struct Arguments {
 /// How a log is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum LogFormat {
-    /// Lines for people.
+    /// Human-readable lines.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -99,7 +99,7 @@ fn main() -> ExitCode {
                     let now = Timestamp::now();
                     let _ = writeln!(
                         std::io::stderr(),
-                        "{error}\nthe clock says {now}: waiting until it is right"
+                        "{error}\nthe system time is {now}: waiting for the clock to be corrected"
                     );
                     told = true;
                 }

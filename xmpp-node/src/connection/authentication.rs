@@ -226,7 +226,7 @@ impl Connection {
     fn too_early(&mut self, wait: Duration) {
         // A bridge has a record of its own.
         if self.machine.bridge().is_none() {
-            let detail = "too many log-ins from its address have failed, so it has to wait";
+            let detail = "logins from this address are delayed after too many failures";
             self.context
                 .refuse(ClientRefusalCause::TooManyFailures, self.source, detail);
         }

@@ -183,7 +183,7 @@ impl StreamContext {
     /// The same for a connection that has not logged in, and whose place another one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
-        let detail = "the limit limits.unauthenticated or limits.connections is reached, and another address needs the place";
+        let detail = "the limit limits.unauthenticated or limits.connections is reached; closed to admit a connection from another address";
         self.refuse(ClientRefusalCause::Limit, from, detail);
     }
 
@@ -191,7 +191,7 @@ impl StreamContext {
     pub(crate) fn refuse_domain(&self, asked: Option<&str>, from: Source) {
         let asked: String = asked.unwrap_or_default().chars().take(253).collect();
         let detail = format!(
-            "it asks for the domain {asked:?}, and xmpp.domain is {}",
+            "the client requested the domain {asked:?}, but xmpp.domain is {}",
             self.server.domain
         );
         let further = self

@@ -54,7 +54,7 @@ async fn negotiate(
                         context.refuse(
                             ClientRefusalCause::MissingTls,
                             source,
-                            "it skips STARTTLS, which clients.listen requires",
+                            "the client skipped STARTTLS, which clients.listen requires",
                         );
                     }
                 }

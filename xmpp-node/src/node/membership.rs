@@ -60,17 +60,20 @@ impl Removed {
         match self {
             Self::Away | Self::Running => warn!(
                 seeded,
-                "this node was removed from its cluster; it is a new one now"
+                "this node was removed from its cluster and is now an empty node"
             ),
             Self::Outdated { through } => {
                 Identity::open(&settings.dir)?.set_joining(Some(&through))?;
                 warn!(
                     through,
-                    "this node has given up its old copy; it joins again as a new member"
+                    "this node discarded its outdated data and rejoins as a new member"
                 );
             }
             Self::Recovery(how) => {
-                warn!(?how, "the cluster begins anew with this node alone");
+                warn!(
+                    ?how,
+                    "the cluster restarts with this node as its only member"
+                );
                 how.write(settings).await?;
             }
         }
@@ -183,10 +186,9 @@ impl Node {
         }
         match rescue::keep(&self.settings.dir, self.consensus.local.id) {
             Err(error) if differs => anyhow::bail!(
-                "this node was removed, and keeps its data, since it cannot save the stanzas that only it may hold: {error}; \
-                 correct that, and start it again"
+                "this node was removed, but keeps its data because it cannot save stanzas that may have no other copy: {error}; fix the error and restart the node"
             ),
-            Err(error) => warn!(%error, "the stanzas that waited at this node are not saved"),
+            Err(error) => warn!(%error, "cannot save the stanzas queued on this node"),
             Ok(_) => {}
         }
         Ok(())
@@ -205,7 +207,7 @@ impl Node {
             addresses.extend(seeds.map(ToString::to_string));
             for address in addresses {
                 if let Err(error) = self.consensus.reach(&address).await {
-                    debug!(address, %error, "no member there");
+                    debug!(address, %error, "no member at this address");
                 }
             }
         }
@@ -238,7 +240,7 @@ impl Node {
         let Some(through) = self.joins_through() else {
             return;
         };
-        info!(through, "goes on joining");
+        info!(through, "resuming the join");
         let seeds = self.settings.seeds.iter().map(ToString::to_string);
         let known = seeds.chain(self.consensus.other_addresses());
         self.join_one_of(std::iter::once(through).chain(known).collect())
@@ -264,13 +266,13 @@ impl Node {
                         } else {
                             0
                         };
-                        info!(address, %error, "not taken in yet");
+                        info!(address, %error, "not admitted to the cluster yet");
                     }
                 }
             }
             let unknown = self.consensus.members().is_empty();
             if refusals >= REFUSALS && unknown && self.settings.seeds.is_empty() {
-                return warn!("the cluster refuses this node: it waits for `xmpp cluster join`");
+                return warn!("the cluster rejected this node; waiting for `xmpp cluster join`");
             }
             sleep(JOIN_PERIOD).await;
         }
@@ -281,7 +283,7 @@ impl Node {
         if let Some(identity) = identity.as_mut()
             && let Err(error) = identity.set_joining(through)
         {
-            warn!(%error, "after a restart the node will not know whether it joins");
+            warn!(%error, "cannot save the join state; it will be lost on restart");
         }
     }
 
@@ -301,7 +303,7 @@ impl Node {
             .join(address, bridges, |invitation| {
                 if invitation.domain != self.settings.domain {
                     return Err(ConsensusError::JoinRefused(format!(
-                        "its domain is {}, this node's is {}",
+                        "the cluster's domain is {}, but this node's domain is {}",
                         invitation.domain, self.settings.domain
                     )));
                 }
@@ -338,7 +340,7 @@ impl Node {
                 key,
                 file,
                 cluster,
-                "the cluster has another value, which rules: that of the file has no effect, and `xmpp cluster limits` changes that of the cluster"
+                "this limit in the configuration file has no effect, because the cluster has another value; change it with `xmpp cluster limits`"
             );
         }
     }
@@ -360,7 +362,7 @@ impl Node {
             .or_else(|| identity.cluster_id());
         if expected.is_some_and(|expected| expected != cluster_id) {
             return Err(ConsensusError::JoinRefused(format!(
-                "it is cluster {cluster_id}, not the one expected"
+                "the member belongs to cluster {cluster_id}, not to the expected cluster"
             )));
         }
         identity
@@ -387,7 +389,7 @@ pub(crate) fn adopt(settings: &Settings, identity: &mut Identity) -> anyhow::Res
         // The other members expect this name, and would refuse another one.
         anyhow::ensure!(
             known == settings.name,
-            "node.name: the node in {} is member {known} of cluster {cluster}, and keeps that name, not {}",
+            "node.name: the node in {} is member {known} of cluster {cluster} and cannot be renamed to {}",
             settings.dir.display(),
             settings.name
         );

@@ -129,12 +129,12 @@ impl FileKeys {
             if has_token {
                 let cluster = match (&first.tokens, first.anonymous) {
                     (_, true) => "anonymous login without a token",
-                    (Some(_), false) => "its own rules",
-                    (None, false) => "no login by token",
+                    (Some(_), false) => "the domain's token settings",
+                    (None, false) => "token login disabled",
                 };
                 add(
                     "clients.token",
-                    &"rules for tokens",
+                    &"token settings",
                     &cluster,
                     format!("{set} --token-key-file FILE"),
                 );
@@ -155,7 +155,7 @@ impl FileKeys {
         }
         if !self.config.relays.is_empty() && domains.iter().all(|it| it.relays > 0) {
             let fix = "xmpp jitsi setup, or the request put_domain, without relays".to_owned();
-            add("relay", &"relays", &"its own relays for each domain", fix);
+            add("relay", &"relays", &"per-domain relays", fix);
         }
         found
     }

@@ -139,14 +139,14 @@ pub(crate) fn raise_file_limit(connections: usize) {
         ..granted
     };
     if let Err(error) = setrlimit(Resource::Nofile, all) {
-        warn!(%error, "cannot raise the limit of open files");
+        warn!(%error, "cannot raise the open file limit");
     }
     let files = getrlimit(Resource::Nofile).current;
     let needed = connections as u64 + OTHER_FILES;
     if files.is_some_and(|files| files < needed) {
         warn!(
             files,
-            needed, "the limit of open files is too low for limits.connections"
+            needed, "the open file limit is too low for limits.connections"
         );
     }
 }

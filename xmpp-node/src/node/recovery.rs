@@ -77,13 +77,13 @@ impl Recovery {
                 let prepare = |router: &mut Router| Gap::after_recovery(router, epoch);
                 let embedded = recovery::recover(dir, &local, led, witnesses, prepare)
                     .await
-                    .context("the cluster cannot go on with what this node has")?;
+                    .context("cannot recover the cluster from this node's data")?;
                 // A store that cannot be opened stops no bridge. The node reports it when it runs.
                 if let Some((cluster, trimmed)) = embedded
                     && let Err(error) =
                         Embedded::new(dir, &settings.store, local.id).accept_gap(&cluster, trimmed)
                 {
-                    tracing::warn!(%error, "the store is not recovered");
+                    tracing::warn!(%error, "cannot recover the store");
                 }
                 Ok(())
             }
@@ -113,26 +113,31 @@ impl Node {
         let unavailable = |text: &str| AdminError::new(ErrorCode::Unavailable, text);
         let one = Arc::clone(&self.backups).try_lock_owned();
         let one = one.map_err(|_| {
-            unavailable("this node is making a backup already").with_fix("wait until it is done")
+            unavailable("a backup is already running on this node")
+                .with_fix("wait for that backup to finish")
         })?;
         if self.consensus.members().is_empty() {
             return Err(AdminError::new(
                 ErrorCode::NotInitialized,
-                "this node belongs to no cluster yet, so there is nothing to keep",
+                "this node is not in a cluster yet, so there is nothing to back up",
             ));
         }
         let contact = &self.streams.contact;
         let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
             unavailable("this node has no contact with a leader and its quorum")
-                .with_fix("`xmpp cluster status` says who is missing; if a majority is lost for good: xmpp cluster recover")
+                .with_fix("`xmpp cluster status` shows the unreachable members; if a majority is permanently lost, run `xmpp cluster recover`")
         })?;
         let key = self.streams.sealing.load_full();
         let key = key.ok_or_else(|| unavailable("this node has no sealing key yet"))?;
         let store = Arc::clone(&self.streams.store);
         let rows = store.contents().await.map_err(|fault| {
-            unavailable(&format!("no member can give all rows for a backup: the store {fault}"))
-                .with_fix("`xmpp store status` on each member shows its store, and `xmpp doctor` says what to do")
+            unavailable(&format!(
+                "no member can provide all rows for a backup: the store {fault}"
+            ))
+            .with_fix(
+                "check `xmpp store show` on each member, and run `xmpp doctor` for instructions",
+            )
         })?;
         let domain_ca = self.domain_ca().await;
         let (router, applied) = {
@@ -191,9 +196,9 @@ impl Node {
         if !self.consensus.members().is_empty() || self.joins_through().is_some() {
             return Err(AdminError::new(
                 ErrorCode::AlreadyInitialized,
-                "this node has data, which is never overwritten",
+                "this node has data, and a restore never overwrites data",
             )
-            .with_fix("restore on an empty node; `xmpp rescue <file>` saves the stanzas of this one, then `xmpp reset` empties it"));
+            .with_fix("restore on an empty node; to empty this node, save its stanzas with `xmpp rescue <file>`, then run `xmpp reset`"));
         }
         let (mut contents, mut input) =
             reading(move || Ok((first_line(&mut input)?, input))).await?;
@@ -223,14 +228,14 @@ impl Node {
     /// Lets this member go on alone. Returns when the node is about to start again.
     pub(crate) async fn recover(&self) -> Result<(), AdminError> {
         if self.consensus.members().is_empty() {
-            let text = "this node belongs to no cluster, so it has nothing to go on with";
+            let text = "this node is not in a cluster, so there is nothing to recover";
             return Err(AdminError::new(ErrorCode::NotInitialized, text)
-                .with_fix("xmpp restore <file> begins a cluster with a backup"));
+                .with_fix("to create a cluster from a backup, run `xmpp restore <file>`"));
         }
         if self.streams.contact.is_open() {
-            let text = "the cluster has a leader and a majority, so nothing is to be recovered";
+            let text = "the cluster has a leader and a majority, so it needs no recovery";
             return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("for a member that is gone for good: `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`"));
+                .with_fix("to remove a permanently lost member, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`"));
         }
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;
@@ -268,27 +273,27 @@ impl Node {
         if contents.label.domain != settings.domain {
             return conflict(
                 format!(
-                    "the backup is one of {}, and this node serves {}",
+                    "the backup is for the domain {}, but this node serves {}",
                     contents.label.domain, settings.domain
                 ),
-                "give this node the domain of the backup: xmpp domain <domain>",
+                "set this node's domain to match the backup: xmpp domain <domain>",
             );
         }
         if let Some((id, own)) = id.zip(settings.cluster_id.as_deref())
             && id != own
         {
             return conflict(
-                format!("cluster.id: this node may belong to cluster {own} only, not to {id}"),
-                "choose no other id, or remove `cluster.id` and start the node again",
+                format!("cluster.id: this node is configured for cluster {own}, not {id}"),
+                "use the configured id, or remove `cluster.id` and restart the node",
             );
         }
         if id.or(settings.cluster_id.as_deref()) == Some(&*contents.cluster) {
             return conflict(
                 format!(
-                    "cluster.id: a restored cluster must not be taken for the former one, which was {}",
+                    "cluster.id: a restored cluster cannot reuse the id of the previous cluster, {}",
                     contents.cluster
                 ),
-                "set another `cluster.id`, or none, and start the node again",
+                "change or remove `cluster.id`, and restart the node",
             );
         }
         let own = settings
@@ -297,9 +302,9 @@ impl Node {
             .map(|key| hex(key.expose_secret()));
         if own.is_some_and(|own| own != contents.sealing_key.expose()) {
             return conflict(
-                "cluster.sealing_key: the secrets in the backup are sealed with another key"
+                "cluster.sealing_key: the secrets in the backup are encrypted with another key"
                     .to_owned(),
-                "remove `cluster.sealing_key`, and start the node again: the backup has its key",
+                "remove `cluster.sealing_key` and restart the node; the backup includes its sealing key",
             );
         }
         Ok(())
@@ -354,12 +359,12 @@ fn first_line(input: &mut Box<dyn BufRead + Send>) -> io::Result<Contents> {
     let mut first = input.by_ref().take(MAX_LINE_BYTES as u64);
     first.read_until(b'\n', &mut line)?;
     let contents: Contents =
-        serde_json::from_slice(&line).map_err(|_| invalid("its first line is no description"))?;
+        serde_json::from_slice(&line).map_err(|_| invalid("its header line is invalid"))?;
     // A newer level may come with a state that this build cannot even begin to read.
     Level(contents.label.level)
         .supported()
         .map_err(|newer| io::Error::new(io::ErrorKind::InvalidData, newer))?;
-    sealing_key(&contents).map_err(|_| invalid("its sealing key is no key"))?;
+    sealing_key(&contents).map_err(|_| invalid("its sealing key is invalid"))?;
     Ok(contents)
 }
 
@@ -376,7 +381,7 @@ fn read_rest(
     }
     let mut router = Router::read_snapshot(input)?;
     if !(journal(&router).trimmed()..=journal(&router).last()).contains(&cursor) {
-        return Err(invalid("its store does not fit its state"));
+        return Err(invalid("its store does not match its replicated state"));
     }
     router.set_store_backend(Vec::new());
     Ok(router)

@@ -145,7 +145,7 @@ impl Settings {
             .map_or_else(|| dir.join("admin.sock"), at);
         if socket.as_os_str().len() > MAX_SOCKET_PATH_BYTES {
             let reason = format!(
-                "{}: is longer than 100 bytes, which no unix socket can have",
+                "{}: is longer than 100 bytes, the maximum for a Unix socket path",
                 socket.display()
             );
             faults.push(Fault::new("admin.socket", reason));
@@ -302,7 +302,7 @@ fn dir_fault(dir: &Path) -> Option<Fault> {
     let reason = match parent {
         _ if exists && !dir.is_dir() => "is not a directory",
         Some(parent) if !exists && !parent.is_dir() => {
-            "cannot be made: its parent directory does not exist"
+            "cannot be created: its parent directory does not exist"
         }
         _ => return None,
     };

@@ -26,9 +26,9 @@ impl Node {
             Ok(()) | Err(ConsensusError::NotLeader(_)) => {}
             // All members stop together, or there is only this one.
             Err(error @ ConsensusError::NoSuccessor) => {
-                info!(%error, "leadership is not handed over")
+                info!(%error, "leadership was not transferred")
             }
-            Err(error) => warn!(%error, "leadership could not be handed over"),
+            Err(error) => warn!(%error, "the leadership transfer failed"),
         }
         self.redirect_streams();
         let mut quorum_seen = Instant::now();
@@ -53,7 +53,7 @@ impl Node {
             }
         };
         if timeout(time_limit, gone).await.is_err() {
-            error!("stopped with streams or commands under way");
+            error!("stopped with open streams or pending commands");
         }
     }
 }

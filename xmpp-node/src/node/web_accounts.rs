@@ -63,7 +63,7 @@ impl Node {
             write_private(&dir.join(APPLIED), format!("{owner}{version}\n").as_bytes())
         });
         if let Ok(Err(error)) = written.await {
-            warn!(%error, "the cluster's web accounts are in force, but cannot be written to web.passwords");
+            warn!(%error, "the cluster's web accounts are active, but cannot be written to web.passwords");
         }
     }
 

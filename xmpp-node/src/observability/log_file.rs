@@ -47,7 +47,7 @@ pub async fn keep(path: PathBuf) -> io::Result<()> {
         if (renamed || large)
             && let Err(error) = reopen(&path)
         {
-            tracing::warn!(file = %path.display(), %error, "the log file cannot be opened anew");
+            tracing::warn!(file = %path.display(), %error, "cannot reopen the log file");
         }
     }
 }

@@ -95,7 +95,7 @@ pub async fn accept(
             Some(Ok((socket, peer))) => (socket, peer.ip()),
             Some(Err(error)) => {
                 if let Some(unsaid) = failures.tell() {
-                    warn!(%error, unsaid, "cannot accept");
+                    warn!(%error, unsaid, "cannot accept a connection");
                 }
                 sleep(ACCEPT_PAUSE).await;
                 continue;
@@ -154,12 +154,12 @@ impl Listening {
             }
             Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
                 let detail = format!(
-                    "its header of the PROXY protocol at {} is malformed",
+                    "the PROXY protocol header received at {} is malformed",
                     self.port.key()
                 );
                 context.refuse(ClientRefusalCause::ProxyProtocol, proxy.into(), &detail);
             }
-            Ok(Err(_)) | Err(_) => debug!(%proxy, "ended before its header"),
+            Ok(Err(_)) | Err(_) => debug!(%proxy, "connection closed before its PROXY header"),
         }
     }
 
@@ -194,7 +194,7 @@ impl Listening {
             _ => context.client_timing.keepalive,
         };
         if let Err(error) = prepare(&socket, keepalive) {
-            debug!(%address, %error, "socket options");
+            debug!(%address, %error, "cannot set socket options");
         }
         let newcomer = Accepted {
             peer,

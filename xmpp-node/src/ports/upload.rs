@@ -69,7 +69,7 @@ const NOT_FOUND: UploadError = UploadError(
 );
 const UNAVAILABLE: UploadError = UploadError(
     StatusCode::SERVICE_UNAVAILABLE,
-    "this node cannot answer now: repeat the request",
+    "this node is temporarily unavailable: retry the request",
 );
 
 impl Files {
@@ -100,7 +100,7 @@ impl Files {
                 "other",
                 Err(UploadError(
                     StatusCode::METHOD_NOT_ALLOWED,
-                    "files are for GET, HEAD and PUT",
+                    "the method must be GET, HEAD or PUT",
                 )),
             ),
         };

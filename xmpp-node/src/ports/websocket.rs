@@ -175,7 +175,7 @@ async fn translate(
                 }
                 // Only a defect of ours leads here.
                 Err(error) => {
-                    tracing::warn!(%error, "cannot read what the server writes to a browser");
+                    tracing::warn!(%error, "cannot parse the server's output for a WebSocket client");
                     break Some(CloseCode::Error);
                 }
             }

@@ -411,7 +411,7 @@ impl Consensus {
     pub async fn shutdown(&self) {
         let _ = self.raft.shutdown().await;
         if let Err(error) = self.member_reports.save() {
-            warn!(%error, "what the other members said is not kept");
+            warn!(%error, "cannot save the reports from other members");
         }
     }
 
@@ -422,7 +422,7 @@ impl Consensus {
         while rare.changed().await.is_ok() {}
         match &self.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
-            Ok(()) => "the Raft core ended".to_owned(),
+            Ok(()) => "the Raft core stopped".to_owned(),
         }
     }
 

@@ -7,7 +7,7 @@ use xmpp_files::watched;
 use xmpp_node_api::admin::Reloaded;
 use xmpp_node_api::config::{Config, Fault};
 
-const NEWER: &str = "; if a newer release wrote it, start that one";
+const NEWER: &str = "; if the file is from a newer release, run that release";
 
 pub(crate) fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);

@@ -58,11 +58,11 @@ pub enum IdentityError {
         error: io::Error,
     },
     /// The file has a key that this build does not know.
-    #[error("{0} was written by a newer release: start that one")]
+    #[error("{0} was written by a newer release: run that release")]
     Newer(PathBuf),
     /// The content of a file has changed.
     #[error(
-        "{0} is damaged; while a majority of the other members runs, save the stanzas with `xmpp rescue <file>`, delete identity.json, sealing.key, log and snapshots in that directory, and start the node again: it joins as a new member by itself if it has `cluster.seeds`, else by `xmpp cluster join`"
+        "{0} is damaged; if a majority of the other members is running, save the stanzas with `xmpp rescue <file>`, delete identity.json, sealing.key, log and snapshots in that directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`"
     )]
     Damaged(PathBuf),
     /// The system gave no random numbers.

@@ -35,10 +35,10 @@ impl fmt::Debug for SealingKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SealingError {
     /// The key has the wrong length.
-    #[error("a sealing key has {KEY_BYTES} bytes")]
+    #[error("a sealing key must have {KEY_BYTES} bytes")]
     KeyLength,
     /// The secret was sealed under another key or for another bridge, or was damaged.
-    #[error("the secret does not open with this cluster's sealing key")]
+    #[error("the secret cannot be decrypted with this cluster's sealing key")]
     DoesNotOpen,
     /// The system gave no random numbers.
     #[error("the system gave no random numbers")]

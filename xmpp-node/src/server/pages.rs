@@ -23,7 +23,7 @@ impl Node {
             Ok(listener) => listener,
             Err(error) => {
                 let address = asked.listen;
-                return error!(%address, %error, "no web page: set web.listen to a free address, or \"off\"");
+                return error!(%address, %error, "cannot serve the web pages: set web.listen to a free address, or to \"off\"");
             }
         };
         // The node owns the site.

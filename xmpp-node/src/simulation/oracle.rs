@@ -108,7 +108,7 @@ impl Oracle {
         let router = node.streams.applied.router();
         assert!(
             router.level() <= host.newest,
-            "{} supports level {}, and the cluster has level {}",
+            "{} supports level {}, but the cluster has level {}",
             host.name,
             host.newest,
             router.level()

@@ -58,7 +58,7 @@ impl Store {
             let next = runtime.block_on(async { timeout(TIMEOUT, self.next_part(cursor)).await });
             match next.map_err(|_| {
                 io::Error::other(format!(
-                    "no member gives the records after number {cursor}, or none leads"
+                    "there is no leader, or no member can provide the records after number {cursor}"
                 ))
             })? {
                 Part::Rows(batch) => {

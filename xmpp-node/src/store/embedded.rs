@@ -117,7 +117,7 @@ impl Embedded {
             return Ok(());
         }
         if let Some(old) = old.as_ref().filter(|_| !target.join(Sqlite::FILE).exists()) {
-            info!(from = %old.display(), to = %target.display(), "the store moves");
+            info!(from = %old.display(), to = %target.display(), "moving the store");
             let part = target.with_extension("part");
             create(&part)?;
             for name in names().iter().filter(|name| old.join(name).exists()) {
@@ -139,7 +139,7 @@ impl Embedded {
         for other in neighbours.filter(|it| {
             it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target
         }) {
-            warn!(path = %other.path().display(), "store.dir has the store of another or a former member; delete it if that member is gone");
+            warn!(path = %other.path().display(), "store.dir contains the store of another or a previous member; delete that store if the member no longer exists");
         }
         sync_parent(&self.dir)
     }
@@ -193,7 +193,7 @@ fn require_copy(original: &Path, copy: &Path) -> io::Result<()> {
     for name in names().iter().filter(|it| original.join(it).exists()) {
         if !copy.join(name).exists() || !is_equal(&original.join(name), &copy.join(name))? {
             return Err(io::Error::other(format!(
-                "both this directory and {} have a store, and nothing was deleted; move the outdated one away",
+                "both this directory and {} contain a store; nothing was deleted; move the outdated store elsewhere",
                 original.display()
             )));
         }

@@ -181,9 +181,9 @@ impl External {
         );
         match obstacle {
             _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
-            None => info!(database, "PostgreSQL does its work again"),
+            None => info!(database, "PostgreSQL is available again"),
             Some((state, cause)) => {
-                warn!(database, ?state, cause, "PostgreSQL does not do its work")
+                warn!(database, ?state, cause, "PostgreSQL is unavailable")
             }
         }
     }
@@ -322,7 +322,7 @@ impl Store {
             let left = plan
                 .former
                 .first()
-                .map(|it| format!("PostgreSQL at {} is still to be emptied", it.server.place));
+                .map(|it| format!("PostgreSQL at {} has not been emptied yet", it.server.place));
             status.cause = waits.map(|it| format!("{WAITS}{it}")).or(left);
         }
         status

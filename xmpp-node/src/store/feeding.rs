@@ -140,7 +140,7 @@ impl Feeder<'_> {
         seen.bytes = Some(bytes);
         if let Some(cursor) = seen.ahead {
             return Err(Error::Failed(format!(
-                "PostgreSQL at {} has records up to {cursor}, which this cluster has not made: its members run on old copies of their directories",
+                "PostgreSQL at {} has records up to {cursor}, which is ahead of this cluster: the members are running on old copies of their directories",
                 self.external.server.place
             )));
         }
@@ -213,7 +213,7 @@ impl Feeder<'_> {
         {
             info!(
                 database = self.external.server.place,
-                "the target of the move has a copy of the store, which replaces the present database"
+                "the target of the move has a copy of the store, which replaces the current database"
             );
             let command = Command::SetBackend(self.plan.bytes.clone(), next.encode());
             // If this fails, it is repeated.
@@ -240,7 +240,7 @@ impl Feeder<'_> {
         if self.is_target {
             return (
                 StoreState::Gap,
-                format!("the present store does not give the records {first} to {trimmed}"),
+                format!("the current store cannot provide the records {first} to {trimmed}"),
             );
         }
         let mut cause = match self.found.cursor {

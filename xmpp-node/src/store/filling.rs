@@ -33,7 +33,7 @@ impl Writer<'_> {
                     warn!(
                         number,
                         from = source.name,
-                        "a damaged row of the store is replaced"
+                        "replacing a damaged row of the store"
                     );
                     store.lock().bad_rows.remove(&number);
                     self.purge_at.get_or_insert_with(Instant::now);
@@ -54,7 +54,7 @@ impl Writer<'_> {
             self.stuck_since = None;
             store.set_obstacle(Some((
                 StoreState::Filling,
-                "it copies from PostgreSQL".to_owned(),
+                "copying from PostgreSQL".to_owned(),
             )));
             return self.write(batch).await;
         }
@@ -68,7 +68,7 @@ impl Writer<'_> {
                 if is_written {
                     store.set_obstacle(Some((
                         StoreState::Filling,
-                        format!("it copies from {}", source.name),
+                        format!("copying from {}", source.name),
                     )));
                 }
                 return Ok(is_written);
@@ -94,7 +94,7 @@ impl Writer<'_> {
             StoreState::Filling
         };
         let cause = format!(
-            "no reachable member gives it the records {} to {trimmed}",
+            "no reachable member can provide the records {} to {trimmed}",
             after + 1
         );
         store.set_obstacle(Some((state, cause)));

@@ -60,7 +60,7 @@ impl Gap {
             first = after + 1,
             last = through,
             repeated_erasures = records.len(),
-            "the store goes on without these records; messages that were moderated or retracted in that time can be back"
+            "the store continues without these records; messages that were moderated or retracted in that period may reappear"
         );
         Ok(Batch {
             after,

@@ -102,13 +102,13 @@ async fn release(store: &Store, plan: &Plan) {
         }
         store.be_current(plan).await;
         match former.work(|it| it.release()).await {
-            Ok(()) => info!(database, "the former database of the store is emptied"),
+            Ok(()) => info!(database, "emptied the store's previous database"),
             Err(error) if since.get_or_insert_with(Instant::now).elapsed() < RELEASE => {
-                debug!(%error, "the former database of the store is not emptied yet");
+                debug!(%error, "cannot empty the store's previous database yet");
                 continue;
             }
             Err(error) => {
-                warn!(database, %error, "the former database of the store keeps its rows; drop its tables yourself")
+                warn!(database, %error, "the store's previous database was not emptied; drop its tables manually")
             }
         }
         let mut next = plan.backend.clone();
@@ -256,7 +256,7 @@ impl Store {
             self.written.send_replace(0);
             let embedded = self.embedded.clone();
             if let Err(error) = blocking(move || embedded.delete()).await {
-                warn!(%error, "the embedded store is not needed any more, but cannot be deleted");
+                warn!(%error, "cannot delete the embedded store, which is no longer needed");
             }
             // The sender lives as long as the store.
             drop(changes.changed().await);

@@ -75,14 +75,14 @@ pub(super) async fn run(store: &Store) {
             let embedded = store.embedded.clone();
             match store.work(move || embedded.set_aside()).await {
                 Ok(()) => {
-                    warn!("the damaged store is set aside, and a new one is filled");
+                    warn!("moved the damaged store aside; rebuilding the store");
                     store.written.send_replace(0);
                     let mut shared = store.lock();
                     (shared.damage, shared.synced) = (None, 0);
                     shared.bad_rows.clear();
                     continue;
                 }
-                Err(error) => warn!(%error, "the damaged store cannot be set aside"),
+                Err(error) => warn!(%error, "cannot move the damaged store aside"),
             }
         }
         sleep(RETRY).await;
@@ -337,8 +337,8 @@ impl Store {
         match obstacle {
             _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
             None => info!("the store is complete"),
-            Some((StoreState::Filling, cause)) => info!(cause, "the store is being filled"),
-            Some((state, cause)) => warn!(?state, cause, "the store takes no records"),
+            Some((StoreState::Filling, cause)) => info!(cause, "the store is catching up"),
+            Some((state, cause)) => warn!(?state, cause, "the store is not accepting writes"),
         }
     }
 }

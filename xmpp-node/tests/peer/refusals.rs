@@ -22,7 +22,7 @@ async fn a_node_of_another_cluster_is_refused() {
     let mut events = one.peers.events();
     one.knows(&[&two]);
     let reason = next_down(&mut events).await.1;
-    let text = "cluster id 'c1' is not this cluster ('c2')".to_owned();
+    let text = "cluster id 'c1' does not match this cluster ('c2')".to_owned();
     assert_eq!(reason, DownReason::Refused(text));
     assert!(!one.peers.connected(2));
     assert_eq!(two.peers.status(1), None);
@@ -43,7 +43,7 @@ async fn a_dialling_node_with_another_name_in_its_certificate_is_refused() {
         .dial_once(&two.address.to_string())
         .await
         .expect_err("refused");
-    let text = "certificate is for node 'other', but the hello says 'xmpp-0'";
+    let text = "certificate is for node 'other', but the peer identified itself as 'xmpp-0'";
     assert!(
         matches!(&refused, DialError::RefusedByPeer(why) if why.contains(text)),
         "{refused}"

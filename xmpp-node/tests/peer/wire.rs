@@ -38,7 +38,7 @@ async fn another_protocol_version_is_refused_by_name() {
     let mut raw = Raw::dial(node.address, &authority.node("xmpp-1"), &[0, 9, 1, 2, 3]).await;
     let (tag, _, _, text) = raw.read().await;
     let text = String::from_utf8(text).expect("UTF-8");
-    let expected = "protocol version 9 is not supported here, this node speaks 1";
+    let expected = "protocol version 9 is not supported; this node uses version 1";
     assert_eq!((tag, text.as_str()), (REFUSED, expected));
     raw.read_to_end().await;
 }

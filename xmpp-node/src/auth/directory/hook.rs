@@ -53,7 +53,7 @@ impl Hook {
             fault(
                 "hook.url",
                 what,
-                "let every node reach it within 5 s, and give the CA of its certificate",
+                "check that the hook responds to every node within 5 s, and specify the CA that issued its certificate",
             )
         };
         let question =
@@ -80,21 +80,21 @@ impl Hook {
             status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
                 return Err(fault(
                     "hook.secret",
-                    format!("the hook answers {status}"),
-                    "give both sides the same secret; a wrong password of a user needs the status 200",
+                    format!("the hook returned {status}"),
+                    "configure the same secret in the hook and the cluster; the hook must return status 200 even for a wrong password",
                 ));
             }
             status => {
                 return Err(fault(
                     "hook.url",
-                    format!("the hook answers {status}"),
+                    format!("the hook returned {status}"),
                     form,
                 ));
             }
         }
         // The error of the parser could quote the password.
         let reply = serde_json::from_slice(&body(response).await.map_err(unreached)?)
-            .map_err(|_| fault("hook.url", "its answer has not the expected form", form))?;
+            .map_err(|_| fault("hook.url", "the response has an invalid format", form))?;
         match reply {
             // A database may ignore accents, and find one user by many names.
             Reply::Yes {
@@ -112,8 +112,8 @@ impl Hook {
             Reply::Gone => Ok(Answer::Gone),
             Reply::Unavailable => Err(fault(
                 "hook.url",
-                "the hook says that it is unavailable",
-                "look into its log",
+                "the hook reports that it is unavailable",
+                "check the hook's log",
             )),
         }
     }
@@ -135,10 +135,10 @@ impl Hook {
             Answer::Yes(_) => Err(fault(
                 "hook.url",
                 "the hook accepts a random name with a random password",
-                "let it answer no unless the password is right",
+                "change the hook to reject every login without the correct password",
             )),
             Answer::No(_) | Answer::Gone => {
-                Ok("the hook answers, and refuses a random name".to_owned())
+                Ok("the hook is reachable and rejects a random name".to_owned())
             }
         }
     }

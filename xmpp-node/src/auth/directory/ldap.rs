@@ -201,8 +201,8 @@ impl Ldap {
         done.unwrap_or_else(|_| {
             Err(fault(
                 "ldap.urls",
-                format!("{url} does not answer in LDAP"),
-                "check host and port",
+                format!("{url} did not return an LDAP response"),
+                "check the host and port",
             ))
         })
     }
@@ -219,7 +219,10 @@ async fn log_in(
         }
         Found::One(..) | Found::Nobody => {}
         Found::Unclear(reason) => {
-            debug!(user = local, reason, "the directory cannot say who this is")
+            debug!(
+                user = local,
+                reason, "the directory cannot identify this user"
+            )
         }
     }
     Ok(Answer::No(String::new()))

@@ -23,7 +23,7 @@ use crate::runtime::workers::Requester;
 /// How long the configuration of the issuer is kept, and the pause after a request for it that has failed.
 const LIFETIME: Duration = Duration::from_secs(3600);
 const PAUSE: Duration = Duration::from_secs(1);
-const REACH: &str = "correct the URL, let every node reach it, and give the CA of its certificate";
+const REACH: &str = "check that the URL is correct and reachable from every node, and specify the CA that issued its certificate";
 
 pub(super) struct Oidc {
     settings: admin::Oidc,
@@ -97,7 +97,7 @@ impl Oidc {
             .await
             .map_err(without_keys)?;
         Ok(format!(
-            "{} has its configuration and its keys",
+            "{} serves its OpenID configuration and keys",
             self.settings.issuer
         ))
     }
@@ -144,16 +144,17 @@ impl Oidc {
             .map_err(causes)
             .map_err(failed)?;
         if response.status() != StatusCode::OK {
-            return Err(failed(format!("its server answers {}", response.status())));
+            return Err(failed(format!("the server returned {}", response.status())));
         }
-        let found: Configuration =
-            serde_json::from_slice(&body(response).await.map_err(failed)?)
-                .map_err(|_| failed("is no configuration with issuer and jwks_uri".to_owned()))?;
+        let found: Configuration = serde_json::from_slice(&body(response).await.map_err(failed)?)
+            .map_err(|_| {
+            failed("is not an OpenID configuration with issuer and jwks_uri".to_owned())
+        })?;
         if found.issuer != self.settings.issuer {
             return Err(fault(
                 "oidc.issuer",
-                format!("the issuer calls itself {}", found.issuer),
-                "write it exactly so, also with or without a last slash",
+                format!("the provider reports the issuer {}", found.issuer),
+                "use exactly this value, including any trailing slash",
             ));
         }
         Ok(found.jwks_uri)
@@ -163,7 +164,7 @@ impl Oidc {
 fn without_keys(reason: String) -> DirectoryFault {
     fault(
         "oidc.issuer",
-        format!("its keys cannot be fetched: {reason}"),
+        format!("cannot fetch the issuer's keys: {reason}"),
         REACH,
     )
 }
@@ -193,7 +194,7 @@ fn person(
         .filter(|_| at.eq_ignore_ascii_case(domain));
     let local = local.ok_or_else(|| {
         format!(
-            "the claim {} is no name of a user at {domain}",
+            "the claim {} is not a valid user name at {domain}",
             settings.name_claim
         )
     })?;
@@ -206,7 +207,7 @@ fn person(
         && !groups.iter().any(|it| is_in(&settings.login_groups, it))
     {
         return Err(format!(
-            "the token names no group that may log in ({})",
+            "the token lists no group that is allowed to log in ({})",
             settings.groups_claim
         ));
     }
@@ -256,8 +257,8 @@ mod tests {
         for (name, value, expected) in [
             ("exp", None, "lacks the claim exp"),
             ("sub", None, "lacks the claim sub"),
-            ("email", Some(json!("ann@b.test")), "no name of a user"),
-            ("email", Some(json!("a/b")), "no name of a user"),
+            ("email", Some(json!("ann@b.test")), "not a valid user name"),
+            ("email", Some(json!("a/b")), "not a valid user name"),
             ("email_verified", Some(json!(false)), "not verified"),
             ("realm", Some(json!({ "roles": "sales" })), "no group"),
         ] {

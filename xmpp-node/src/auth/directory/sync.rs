@@ -102,8 +102,8 @@ async fn compare(
     if listed.is_empty() {
         return Err(fault(
             "ldap.filter",
-            "the directory lists nobody who may log in, so nobody is disabled",
-            "check base, filter and login_groups, and what the account may read",
+            "the directory returned no users who may log in; as a precaution, no user is disabled",
+            "check base, filter, login_groups and the read permissions of the bind account",
         ));
     }
     let mut names = users.of_directory().await;
@@ -120,7 +120,7 @@ async fn compare(
         return Err(fault(
             "ldap.filter",
             format!(
-                "{missing} users are missing from the directory at once, so nobody is disabled for half an hour"
+                "{missing} users are missing from the directory at once; as a precaution, no user is disabled for 30 minutes"
             ),
             "check that the server has all entries; if these users have left, wait, or use `xmpp user disable`",
         ));

@@ -34,14 +34,16 @@ pub(crate) struct Users<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum UpdateError {
     #[error(
-        "this name belongs to another person here, until an administrator removes that user or gives it a password"
+        "this user name belongs to another person; an administrator must remove that user or set a password for it"
     )]
     AnotherPerson,
-    #[error("the cluster has as many users as clients.users allows")]
+    #[error("the cluster has the maximum number of users (clients.users)")]
     TooManyUsers,
-    #[error("a shared group has 1000 members, or the budget shared_roster is used up")]
+    #[error(
+        "a shared group has the maximum of 1000 members, or the shared_roster budget is exhausted"
+    )]
     GroupFull,
-    #[error("the cluster did not decide in time")]
+    #[error("timed out waiting for the cluster to commit the change")]
     Undecided,
 }
 

@@ -134,12 +134,12 @@ pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
     let mut found = Vec::new();
     for key in &blocks.public_keys {
         let (_, key) =
-            SubjectPublicKeyInfo::from_der(key).map_err(|_| "its public key is damaged")?;
+            SubjectPublicKeyInfo::from_der(key).map_err(|_| "contains an invalid public key")?;
         found.push(public(&key)?);
     }
     if let Some(certificate) = blocks.certificates.first() {
-        let (_, certificate) =
-            X509Certificate::from_der(certificate).map_err(|_| "its certificate is damaged")?;
+        let (_, certificate) = X509Certificate::from_der(certificate)
+            .map_err(|_| "contains an invalid certificate")?;
         found.push(public(certificate.public_key())?);
     }
     if let Some(fault) = blocks.faults.iter().find(|fault| fault.line.is_some()) {
@@ -164,13 +164,13 @@ fn secret(content: &[u8]) -> Result<Material, String> {
     let decoded = text::decode(content).unwrap_or_default();
     if pem::has_key(&decoded) {
         return Err(
-            "has a private key: `openssl pkey -in FILE -pubout -out NEW` makes the public one"
+            "contains a private key: extract the public key with `openssl pkey -in FILE -pubout -out NEW`"
                 .to_owned(),
         );
     }
     if is_der(content) || is_public(&decoded) {
         return Err(
-            "has a key that is damaged, or in a form that is unknown here: write a public key in PEM, and name a set of keys (JWKS) as `clients.token.jwks`"
+            "contains an invalid key or an unsupported key format: use a PEM public key, or set `clients.token.jwks` for a key set (JWKS)"
                 .to_owned(),
         );
     }
@@ -202,7 +202,7 @@ fn is_public(text: &str) -> bool {
 
 fn public(key: &SubjectPublicKeyInfo<'_>) -> Result<Material, &'static str> {
     const ED25519: &str = "1.3.101.112";
-    let unknown = "has a key of an unknown kind: it must be RSA of 2048 bits at least, P-256, P-384 or Ed25519";
+    let unknown = "contains an unsupported key type: use RSA with at least 2048 bits, P-256, P-384 or Ed25519";
     let data = key.subject_public_key.data.to_vec();
     match key.parsed() {
         Ok(PublicKey::RSA(rsa)) if rsa.key_size() >= 2048 => Ok(Material::Rsa {
@@ -240,7 +240,7 @@ struct Set {
 pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
     let content = text::decode(content).map_err(|fault| fault.to_string())?;
     let set: Set = serde_json::from_str(&content)
-        .map_err(|error| format!("is no set of keys (JWKS): line {}", error.line()))?;
+        .map_err(|error| format!("is not a valid key set (JWKS): line {}", error.line()))?;
     let (mut usable, mut skipped) = (Vec::new(), Vec::new());
     for (number, jwk) in (1..).zip(&set.keys).filter(|(_, jwk)| signs(jwk)) {
         let id = id(&jwk["kid"]);
@@ -258,11 +258,11 @@ pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
         }
     }
     if usable.is_empty() {
-        skipped.insert(0, "has no key for signatures that is known here".to_owned());
+        skipped.insert(0, "contains no supported signing key".to_owned());
         return Err(skipped.join("; "));
     }
     for reason in &skipped {
-        tracing::warn!("in a set of keys for tokens (jwks), {reason}");
+        tracing::warn!("in the token key set (jwks), {reason}");
     }
     Ok(Keys { usable, skipped })
 }
@@ -287,14 +287,13 @@ fn material(jwk: &Value) -> Result<Material, String> {
             .trim_end_matches('=');
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(text.replace('+', "-").replace('/', "_"));
         let bytes = bytes.ok().filter(|bytes| !bytes.is_empty());
-        bytes.ok_or_else(|| format!("its member {member} is missing, or is not Base64"))
+        bytes.ok_or_else(|| format!("the field {member} is missing or is not Base64"))
     };
     // Some drop the leading zeros of a coordinate, and some add one for a sign.
     let coordinate = |member: &str, length: usize| {
         let bytes = number(&decode(member)?);
         let zeros = length.checked_sub(bytes.len());
-        let zeros =
-            zeros.ok_or_else(|| format!("its member {member} is too long for its curve"))?;
+        let zeros = zeros.ok_or_else(|| format!("the field {member} is too long for the curve"))?;
         Ok::<_, String>([vec![0; zeros], bytes].concat())
     };
     let point = |length| {
@@ -304,7 +303,7 @@ fn material(jwk: &Value) -> Result<Material, String> {
         (Some("RSA"), _) => {
             let (modulus, exponent) = (number(&decode("n")?), number(&decode("e")?));
             if !(256..=1024).contains(&modulus.len()) {
-                return Err("a key of RSA must have 2048 to 8192 bits".to_owned());
+                return Err("an RSA key must have 2048 to 8192 bits".to_owned());
             }
             (
                 Material::Rsa { modulus, exponent },
@@ -320,13 +319,14 @@ fn material(jwk: &Value) -> Result<Material, String> {
         ),
         _ => {
             return Err(
-                "it is none of RSA, P-256, P-384, Ed25519 and a secret (kty, crv)".to_owned(),
+                "the key type must be RSA, P-256, P-384, Ed25519 or a shared secret (kty, crv)"
+                    .to_owned(),
             );
         }
     };
     match jwk["alg"].as_str().filter(|it| !it.is_empty()) {
         Some(named) if !algorithms.contains(&canonical(named)) => {
-            Err(format!("its alg is none of {}", algorithms.join(", ")))
+            Err(format!("alg must be one of {}", algorithms.join(", ")))
         }
         _ => Ok(material),
     }

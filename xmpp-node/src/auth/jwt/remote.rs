@@ -140,7 +140,7 @@ impl Remote {
             Ok(keys) => known.keys = keys,
             Err(fault) => tracing::warn!(
                 fault,
-                "cannot fetch the keys of tokens: the old ones stay in force"
+                "cannot fetch the token keys; the previous keys remain in use"
             ),
         }
     }
@@ -197,7 +197,7 @@ impl Remote {
             {
                 return Ok(None);
             }
-            status => return Err(format!("its server answers {status}")),
+            status => return Err(format!("the server returned {status}")),
         }
         let (lifetime, body) = (lifetime(&response), body(response).await?);
         let keys = if self.is_key_server {
@@ -207,7 +207,7 @@ impl Remote {
         };
         let keys = keys
             .and_then(Keys::without_secrets)
-            .map_err(|reason| format!("the answer {reason}"))?;
+            .map_err(|reason| format!("the response {reason}"))?;
         Ok(Some((Arc::new(keys), Instant::now() + lifetime)))
     }
 }

@@ -39,7 +39,7 @@ impl<'a> Signed<'a> {
         }
         let parts: Vec<&str> = token.split('.').collect();
         let [header, claims, signature] = parts[..] else {
-            return Err(malformed("it has not three parts"));
+            return Err(malformed("it does not have three parts"));
         };
         let found: Header = serde_json::from_slice(&decode(header)?)
             .map_err(|_| malformed("its header has no algorithm"))?;
@@ -68,7 +68,7 @@ impl<'a> Signed<'a> {
             return Err(TokenError::Signature(alg.take(8).collect()));
         }
         serde_json::from_slice(&decode(self.claims)?)
-            .map_err(|_| TokenError::Malformed("its claims are no JSON object"))
+            .map_err(|_| TokenError::Malformed("its claims are not a JSON object"))
     }
 }
 

@@ -76,7 +76,7 @@ fn each_refusal_has_its_cause() {
         claims[name] = value;
         assert_eq!(checked(rules, &token(&claims)), Err(expected), "{claims}");
     }
-    // A time that is no number must not pass for none.
+    // A time that is not a number must not pass for none.
     for (name, time) in [
         ("exp", json!("1")),
         ("exp", Value::Null),
@@ -85,7 +85,7 @@ fn each_refusal_has_its_cause() {
         let odd = json!({"room": "*", name: time});
         let refused = checked("", &token(&odd)).expect_err("no time").to_string();
         assert!(
-            refused.ends_with(&format!("{name} is no number")),
+            refused.ends_with(&format!("{name} is not a number")),
             "{refused}"
         );
     }
@@ -143,7 +143,7 @@ fn a_public_key_that_is_not_in_pem_is_not_taken_for_a_secret() {
     let vectors: Value = serde_json::from_str(include_str!("vectors.json")).expect("JSON");
     let refused = |content: &[u8]| {
         let fault = tokens(content, "key = 'keys'").expect_err("no secret");
-        assert!(fault.reason.contains("form that is unknown"), "{fault}");
+        assert!(fault.reason.contains("unsupported key format"), "{fault}");
     };
     for vector in vectors["tokens"].as_array().expect("a list") {
         let pem = vector["pem"].as_str().expect("text");
@@ -196,7 +196,7 @@ fn a_file_without_a_key_is_refused_by_its_configuration_key() {
             "{\"keys\": [{\"kty\": \"x\"}]}",
             "jwks = 'keys'",
             "clients.token.jwks",
-            "no key",
+            "no supported signing key",
         ),
         ("", "key = 'none'", "clients.token.key", "cannot be read"),
     ] {

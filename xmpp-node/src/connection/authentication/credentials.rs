@@ -147,7 +147,7 @@ pub(super) fn count_attempt(
         context.refuse(
             ClientRefusalCause::JitsiPassword,
             source,
-            &format!("its password for {address} is wrong"),
+            &format!("wrong password for {address}"),
         );
     }
     if outcome == Ok(Outcome::Proved) {

@@ -101,7 +101,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("node", "colour = 1"),
             "node.colour",
-            "if a newer release wrote it, start that one",
+            "if the file is from a newer release, run that release",
         ),
         (
             with("limits", "max_stanza = 1"),
@@ -398,7 +398,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "bears xmpp-cluster:node/xmpp2, not xmpp-cluster:node/xmpp1",
+            "identifies xmpp-cluster:node/xmpp2, not xmpp-cluster:node/xmpp1",
         ),
         (
             &|p| {
@@ -411,7 +411,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "bears xmpp-cluster:operator",
+            "identifies xmpp-cluster:operator",
         ),
         (
             &|p| {

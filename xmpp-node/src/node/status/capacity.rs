@@ -123,7 +123,7 @@ impl Node {
             match spawn_blocking(move || write_atomically(&dir, CAPACITY, &json)).await {
                 Ok(Ok(())) => (saved, has_failed) = (history, false),
                 Ok(Err(error)) if !has_failed => {
-                    tracing::warn!(%error, "the growth of resources cannot be saved; trying again");
+                    tracing::warn!(%error, "cannot save the resource usage history; retrying");
                     has_failed = true;
                 }
                 Ok(Err(_)) | Err(_) => {}

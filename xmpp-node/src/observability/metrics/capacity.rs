@@ -20,27 +20,27 @@ type Value = fn(&Capacity) -> Option<u64>;
 const GAUGES: [(&str, &str, Value); 5] = [
     (
         "capacity_used",
-        "What is in use of a resource: bytes, or users.",
+        "Current usage of a resource, in bytes or users.",
         |it| Some(it.used),
     ),
     (
         "capacity_limit",
-        "The use of a resource at which requests are refused.",
+        "Usage of a resource at which requests are rejected.",
         |it| Some(it.limit),
     ),
     (
         "capacity_free",
-        "What is left of a resource; of a disk, the free bytes above the reserve.",
+        "Remaining capacity of a resource; for a disk, the free bytes minus the reserve.",
         |it| Some(it.free()),
     ),
     (
         "capacity_days_left",
-        "Days until a resource is full; absent unless it grows steadily.",
+        "Estimated days until a resource is full; reported only while usage grows steadily.",
         |it| it.days_left.map(u64::from),
     ),
     (
         "capacity_pressure",
-        "0: there is enough of a resource; 1: warning; 2: critical.",
+        "Capacity state of a resource: 0 is normal, 1 is warning, 2 is critical.",
         |it| Some(it.pressure() as u64),
     ),
 ];

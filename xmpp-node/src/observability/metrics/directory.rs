@@ -28,7 +28,7 @@ impl Collector for DirectoryMetrics {
         if all.is_empty() {
             return Ok(());
         }
-        let help = "1 if this node's last call to the directory of a domain has failed.";
+        let help = "1 if this node's last request to the domain's user directory failed.";
         let mut family =
             encoder.encode_descriptor("directory_failing", help, None, MetricType::Gauge)?;
         all.iter().try_for_each(|(domain, fails)| {

@@ -28,36 +28,32 @@ impl HealthMetrics {
     pub(super) fn register(&self, r: &mut Registry) {
         r.register(
             "disk_hangs",
-            "1 if a write or sync does not end",
+            "1 if a disk write or sync is stalled",
             self.disk_hangs.clone(),
         );
         r.register(
             "peer_healthy",
-            "1 if the member is reachable and ready, and its disk does not hang",
+            "1 if the member is reachable and ready, and its disk is not stalled",
             self.peer_healthy.clone(),
         );
         r.register_with_unit(
             "peer_round_trip",
-            "Round trip to the member",
+            "Round-trip time to the member",
             Unit::Seconds,
             self.peer_round_trip.clone(),
         );
         for (name, help, metric) in [
             (
                 "disk_pending",
-                "Age of the write or sync that is under way",
+                "Elapsed time of the disk write or sync in progress",
                 &self.disk_pending,
             ),
             (
                 "round_trip_limit",
-                "Longest round trip at which the configuration is sure to work",
+                "Maximum round-trip time that the timing configuration supports",
                 &self.round_trip_limit,
             ),
-            (
-                "heartbeat",
-                "Time between two heartbeats, as it is in force",
-                &self.heartbeat,
-            ),
+            ("heartbeat", "Current heartbeat interval", &self.heartbeat),
         ] {
             r.register_with_unit(name, help, Unit::Seconds, metric.clone());
         }

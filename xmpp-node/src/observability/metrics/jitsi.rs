@@ -36,22 +36,22 @@ impl Collector for JitsiMetrics {
             ),
             (
                 "jitsi_waiting",
-                "People who wait in lobbies.",
+                "Participants waiting in lobbies.",
                 status.waiting,
             ),
             (
                 "jitsi_focus_connected",
-                "1 if jicofo has a stream.",
+                "1 if jicofo is connected.",
                 status.focus_connected.into(),
             ),
             (
                 "jitsi_videobridges",
-                "Videobridges that have a stream.",
+                "Connected videobridges.",
                 connected().count() as u64,
             ),
             (
                 "jitsi_videobridges_seen",
-                "Those of them that jicofo sees.",
+                "Connected videobridges that are visible to jicofo.",
                 connected().filter(|it| it.seen_by_focus).count() as u64,
             ),
         ] {

@@ -57,55 +57,55 @@ impl Metrics {
             limit.get_or_create(&Named { name }).set(signed(value));
         }
         register! { r,
-            "cluster_level": self.level, "Level of the cluster, which rises when all members run newer releases";
-            "module_bytes": self.module_bytes, "Bytes that a module stores";
-            "module_budget_bytes": self.module_budget_bytes, "Bytes that a module may store";
+            "cluster_level": self.level, "Feature level of the cluster, which can increase after all members are upgraded";
+            "module_bytes": self.module_bytes, "Bytes stored by a module";
+            "module_budget_bytes": self.module_budget_bytes, "Storage budget of a module in bytes";
             "accepted": self.ledger.accepted, "Stanzas committed and applied";
             "delivered": self.ledger.delivered, "Stanzas delivered";
-            "bounced": self.ledger.bounced, "Stanzas answered by an error at once";
-            "expired": self.ledger.expired, "Stanzas answered by an error after a detach";
-            "discarded": self.ledger.discarded, "Errors and results dropped by rule";
-            "queued": self.ledger.queued, "Accepted stanzas that wait";
-            "unaccounted": self.ledger.unaccounted, "Accepted stanzas without a recorded outcome; anything but 0 is a defect";
+            "bounced": self.ledger.bounced, "Stanzas bounced immediately with an error";
+            "expired": self.ledger.expired, "Stanzas bounced with an error after the recipient disconnected";
+            "discarded": self.ledger.discarded, "Undeliverable error and result stanzas that were dropped";
+            "queued": self.ledger.queued, "Accepted stanzas awaiting delivery";
+            "unaccounted": self.ledger.unaccounted, "Accepted stanzas without a recorded outcome; a nonzero value indicates a bug";
             "unauthenticated": self.unauthenticated, "Connections not authenticated yet";
             "streams": self.streams, "Streams bound to a session";
-            "refused": self.refused, "Connections and resources refused by a limit";
-            "client_refusals": self.client_refusals, "Connections that were kept out, by cause";
-            "handshakes": self.handshakes, "Handshakes of components, by outcome";
-            "paced": self.paced, "Waits of streams that sent faster than they may, by kind";
-            "streams_closed": self.streams_closed, "Streams ended, by condition; none: in order, lost: broken";
-            "rejects": self.rejects, "Stanzas refused as they were read, by condition";
+            "refused": self.refused, "Connections and resource bindings rejected by a limit";
+            "client_refusals": self.client_refusals, "Rejected connections, by cause";
+            "handshakes": self.handshakes, "Component handshakes, by outcome";
+            "paced": self.paced, "Times that a rate limit delayed a stream, by kind";
+            "streams_closed": self.streams_closed, "Closed streams, by error condition (none: clean close, lost: connection lost)";
+            "rejects": self.rejects, "Stanzas rejected on receipt, by error condition";
             "bridges": self.sessions.bridges, "Bridges by state";
             "bridge_connections": self.sessions.connections, "Streams of a shared bridge";
-            "bridges_unconfirmed": self.sessions.unconfirmed, "Bridges that answer no ping";
+            "bridges_unconfirmed": self.sessions.unconfirmed, "Bridges that do not respond to pings";
             "queue_stanzas": self.sessions.queue_stanzas, "Stanzas in all bridges' queues";
             "queue_bytes": self.sessions.queue_bytes, "Bytes in all bridges' queues";
             "longest_queue": self.sessions.longest_queue, "Stanzas in the longest queue";
-            "state_bytes": self.state_bytes, "Bytes that wait in all queues, as limits.state_bytes counts them";
-            "kept_bytes": self.kept_bytes, "Bytes that all modules store, and of requests of shared bridges; xmpp cluster limits shows the budgets";
+            "state_bytes": self.state_bytes, "Bytes in all queues, counted towards limits.state_bytes";
+            "kept_bytes": self.kept_bytes, "Bytes stored by all modules and for requests to or from shared bridges; xmpp cluster limits shows the budgets";
             "users": self.users, "Users that administrators have added";
-            "temporary_users": self.temporary_users, "Users without a password, who end with their sessions";
-            "client_sessions": self.clients, "Sessions of clients, those without a stream included";
-            "rooms": self.rooms, "Chat rooms that there are";
+            "temporary_users": self.temporary_users, "Temporary users, who have no password and exist only during their sessions";
+            "client_sessions": self.clients, "Client sessions, including disconnected sessions that can be resumed";
+            "rooms": self.rooms, "Number of chat rooms";
             "room_occupants": self.occupants, "Occupants of all chat rooms";
-            "offline_stanzas": self.offline_stanzas, "Stanzas that wait for users who are away";
-            "batches": self.batches, "Log entries with stanzas applied";
-            "batch_stanzas": self.batch_stanzas, "Stanzas in a log entry";
-            "batch_bytes": self.batch_bytes, "Bytes of a log entry";
-            "ready": self.raft.ready, "1 if stanzas are accepted now";
+            "offline_stanzas": self.offline_stanzas, "Stanzas queued for offline users";
+            "batches": self.batches, "Applied log entries that contain stanzas";
+            "batch_stanzas": self.batch_stanzas, "Stanzas per log entry";
+            "batch_bytes": self.batch_bytes, "Size of a log entry in bytes";
+            "ready": self.raft.ready, "1 if the node is ready to accept stanzas";
             "state_differs": self.raft.state_differs, "1 if this node has stopped because its state differs from that of other members";
-            "raft_role": self.raft.role, "1 for the role this node has";
+            "raft_role": self.raft.role, "1 for this node's current Raft role";
             "raft_term": self.raft.term, "Raft term";
             "raft_applied_index": self.raft.applied, "Last log index applied";
             "raft_committed_index": self.raft.committed, "Last log index committed";
-            "raft_votes_needed": self.raft.votes_needed, "Votes that a quorum needs";
-            "raft_votes_seen": self.raft.votes_seen, "Voters seen now";
-            "raft_voters": self.raft.voters, "Voters of the group";
-            "raft_leader_changes": self.leader_changes, "Changes of leader seen";
+            "raft_votes_needed": self.raft.votes_needed, "Votes required for a quorum";
+            "raft_votes_seen": self.raft.votes_seen, "Voters that are currently reachable";
+            "raft_voters": self.raft.voters, "Voters in the cluster";
+            "raft_leader_changes": self.leader_changes, "Leader changes observed by this node";
             "raft_log_bytes": self.log_bytes, "Bytes of log entries not purged, in memory and on disk";
             "raft_snapshot_index": self.snapshot_index, "Log index of the last snapshot";
-            "peer_reachable": self.raft.peer_reachable, "1 if the member is heard of";
-            "reload_failures": self.reload_failures, "Failed reloads of certificates";
+            "peer_reachable": self.raft.peer_reachable, "1 if the member is reachable";
+            "reload_failures": self.reload_failures, "Failed certificate reloads";
         }
         self.web.register(r);
         self.health.register(r);
@@ -116,27 +116,27 @@ impl Metrics {
         r.register_collector(Box::new(self.capacities.clone()));
         r.register(
             "limit",
-            "Bounds of the configuration (handshake_timeout in ms); 0: none",
+            "Configured limits (handshake_timeout in ms); 0 means unlimited",
             limit,
         );
 
         let seconds = || Unit::Seconds;
         r.register_with_unit(
             "accept",
-            "From reading stanzas to their being applied",
+            "Latency from reading a stanza to applying it",
             seconds(),
             self.accept_seconds.clone(),
         );
         r.register_with_unit(
             "fsync",
-            "One fsync of the log",
+            "Duration of an fsync of the log",
             seconds(),
             self.fsync_seconds.clone(),
         );
 
         r.register_with_unit(
             "certificate_expiry",
-            "End of the certificate's validity, Unix time",
+            "Expiry time of the certificate, as a Unix timestamp",
             seconds(),
             self.certificate_expiry.clone(),
         );

@@ -26,24 +26,24 @@ struct Values {
 const GAUGES: [(&str, &str); 6] = [
     (
         "store_healthy",
-        "1 if the store is complete, or is being filled.",
+        "1 if the store is complete or is catching up.",
     ),
     (
         "store_complete",
-        "1 if the store has each record that the journal has dropped, and takes new ones.",
+        "1 if the store has all records trimmed from the journal and accepts writes.",
     ),
     (
         "store_lag_records",
         "Records that the store has not synced.",
     ),
-    ("store_bytes", "Bytes of the store's database."),
+    ("store_bytes", "Size of the store's database in bytes."),
     (
         "store_journal_bytes",
-        "Bytes of the records that wait for the stores, and of lookups.",
+        "Bytes of lookups and of journal records not yet written to the stores.",
     ),
     (
         "store_journal_limit_bytes",
-        "Bytes at which the journal is full.",
+        "Maximum size of the journal in bytes.",
     ),
 ];
 
@@ -87,7 +87,7 @@ impl Collector for StoreMetrics {
                 MetricType::Gauge,
             )?)?;
         }
-        let help = "Queries of this node's clients, by the store that answered.";
+        let help = "Queries from this node's clients, by the store that served them.";
         let mut family =
             encoder.encode_descriptor("store_lookups", help, None, MetricType::Counter)?;
         for outcome in ["local", "remote", "unavailable"] {

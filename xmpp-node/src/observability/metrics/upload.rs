@@ -32,13 +32,19 @@ struct Request {
 const GAUGES: [(&str, &str); 4] = [
     (
         "upload_bytes",
-        "Bytes of the files and slots that count towards the quota of all files.",
+        "Bytes of files and upload slots that count towards the total quota.",
     ),
-    ("upload_quota_bytes", "The quota of all files; 0: none."),
-    ("upload_slots", "Slots that wait for their files."),
+    (
+        "upload_quota_bytes",
+        "Total upload quota in bytes; 0 means unlimited.",
+    ),
+    (
+        "upload_slots",
+        "Upload slots whose files have not been uploaded yet.",
+    ),
     (
         "upload_deletions",
-        "Groups of files that are still to be deleted in the bucket.",
+        "Groups of files awaiting deletion from the S3 bucket.",
     ),
 ];
 
@@ -104,7 +110,7 @@ impl Collector for UploadMetrics {
         )?;
         add(
             "upload_deletion_failures",
-            "Deletions in the bucket that have failed.",
+            "Failed deletions from the S3 bucket.",
             &self.failed_deletions,
         )
     }

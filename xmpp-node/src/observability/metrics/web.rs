@@ -52,17 +52,17 @@ impl WebMetrics {
     pub(super) fn register(&self, r: &mut Registry) {
         r.register(
             "web_sessions",
-            "People logged in to the web page",
+            "Active login sessions of the web pages",
             self.sessions.clone(),
         );
         r.register(
             "web_log_ins",
-            "Log-ins to the web page that succeeded",
+            "Successful logins to the web pages",
             self.log_ins.clone(),
         );
         r.register(
             "web_refused",
-            "What the web page refused: wrong passwords, attempts that came too early, forms of other sites",
+            "Rejected web requests: wrong passwords, rate-limited logins and cross-site forms",
             self.refused.clone(),
         );
     }

@@ -46,8 +46,9 @@ impl Bosh {
             Some(body) => xml(body),
             None => {
                 stays_open = false;
-                let mut response =
-                    Response::new("this node cannot answer now: repeat the request\n".to_owned());
+                let mut response = Response::new(
+                    "this node is temporarily unavailable: retry the request\n".to_owned(),
+                );
                 *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
                 response
             }

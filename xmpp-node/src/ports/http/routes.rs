@@ -103,7 +103,7 @@ async fn answer_for_streams(
             (Ok(_), _) => {
                 let mut response = plain(
                     StatusCode::METHOD_NOT_ALLOWED,
-                    "a request of BOSH is a POST\n",
+                    "BOSH requests must use POST\n",
                 );
                 let allowed = HeaderValue::from_static("GET, HEAD, POST, OPTIONS");
                 response.headers_mut().insert(header::ALLOW, allowed);
@@ -117,7 +117,7 @@ async fn answer_for_streams(
             Welcome::Open => plain(StatusCode::OK, "OK\n"),
             Welcome::Shut => plain(
                 StatusCode::SERVICE_UNAVAILABLE,
-                "this node serves no clients now\n",
+                "this node is not accepting clients\n",
             ),
         },
         // The health checks of load balancers ask for it.
@@ -125,7 +125,8 @@ async fn answer_for_streams(
         _ => {
             if request.headers().contains_key(header::SEC_WEBSOCKET_KEY) {
                 // The path itself may contain a token.
-                let detail = "it asks for a WebSocket at another path than /xmpp-websocket";
+                let detail =
+                    "the client requested a WebSocket at a path other than /xmpp-websocket";
                 context.refuse(
                     ClientRefusalCause::Upgrade,
                     source(request.headers(), conversation),
@@ -160,8 +161,7 @@ fn check_protection(source: Source, conversation: &HttpConnection<'_>) -> Result
     if conversation.is_protected {
         return Ok(());
     }
-    let reason =
-        "without TLS, only the addresses in clients.trusted_proxies get a WebSocket, BOSH or files";
+    let reason = "WebSocket, BOSH and file requests without TLS are accepted only from clients.trusted_proxies";
     let context = &conversation.shared.context;
     context.refuse(ClientRefusalCause::UntrustedProxy, source, reason);
     Err((StatusCode::FORBIDDEN, reason))
@@ -177,8 +177,7 @@ fn check_client(
     if !is_allowed(headers, &context.origins) {
         let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
         let origin: String = origin.unwrap_or_default().chars().take(253).collect();
-        let detail =
-            format!("its web page is of {origin:?}, which is not in clients.websocket_origins");
+        let detail = format!("the origin {origin:?} is not in clients.websocket_origins");
         context.refuse(ClientRefusalCause::Origin, source, &detail);
         let reason = "web pages of this origin may not connect: clients.websocket_origins names those that may";
         return Err((StatusCode::FORBIDDEN, reason));
@@ -195,7 +194,7 @@ fn upgrade(
     let (context, source) = (&shared.context, check_client(headers, conversation)?);
     let response = match *request.method() {
         Method::GET => accepted(headers),
-        _ => Err("a WebSocket begins with GET"),
+        _ => Err("a WebSocket request must use GET"),
     };
     let response = response.map_err(|reason| {
         if headers.contains_key(header::SEC_WEBSOCKET_KEY) {
@@ -274,11 +273,11 @@ fn accepted(headers: &HeaderMap) -> Result<Response<String>, &'static str> {
     };
     if !has(header::UPGRADE, "websocket") || !has(header::CONNECTION, "upgrade") {
         return Err(
-            "not a WebSocket request; a proxy must pass on the headers Upgrade and Connection",
+            "not a WebSocket request; a proxy must forward the headers Upgrade and Connection",
         );
     }
     if !has(header::SEC_WEBSOCKET_VERSION, "13") {
-        return Err("the version of WebSocket must be 13");
+        return Err("the WebSocket version must be 13");
     }
     if !has(header::SEC_WEBSOCKET_PROTOCOL, "xmpp") {
         return Err("the subprotocol must be xmpp (RFC 7395)");
@@ -342,8 +341,8 @@ mod tests {
     #[test]
     fn a_refusal_names_what_is_missing() {
         for (field, named) in [
-            ("connection", "a proxy must pass on"),
-            ("upgrade", "a proxy must pass on"),
+            ("connection", "a proxy must forward"),
+            ("upgrade", "a proxy must forward"),
             ("sec-websocket-version", "must be 13"),
             ("sec-websocket-protocol", "must be xmpp"),
             ("sec-websocket-key", "Sec-WebSocket-Key is missing"),

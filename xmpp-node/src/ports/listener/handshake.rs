@@ -97,11 +97,11 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     };
     let secured = tokio::select! {
         secured = securing => secured,
-        () = stopwatch.reaches(handshake) => return debug!(%address, "TLS took too long"),
+        () = stopwatch.reaches(handshake) => return debug!(%address, "the TLS handshake timed out"),
         () = unauthenticated.displaced() => return context.displace(source),
     };
     let Some(secured) = secured else {
-        return debug!(%address, "ended before its stream");
+        return debug!(%address, "connection closed before its stream started");
     };
     let authenticate_by = stopwatch.deadline(handshake);
     if matches!(port, Port::WebSocket(_) | Port::Http) {

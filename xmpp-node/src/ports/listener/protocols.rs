@@ -28,21 +28,21 @@ pub(super) fn mismatch(port: &Port, first: &[u8]) -> Option<(ClientRefusalCause,
         _ if proxies::is_header(first) => (
             ClientRefusalCause::ProxyProtocol,
             format!(
-                "it begins with the PROXY protocol, which {key} does not expect from this address"
+                "the client sent a PROXY protocol header, which {key} does not accept from this address"
             ),
         ),
         // The first record of TLS is a handshake.
         0x16 if !wants_tls => (
             ClientRefusalCause::UnexpectedTls,
-            format!("it begins with TLS, and {key} does not"),
+            format!("the client used direct TLS, which {key} does not support"),
         ),
         b'<' if wants_tls => (
             ClientRefusalCause::MissingTls,
-            format!("it speaks XMPP without TLS, and {key} begins with TLS"),
+            format!("the client sent XMPP without TLS, but {key} requires direct TLS"),
         ),
         _ if wants_tls && is_http(first) => (
             ClientRefusalCause::MissingTls,
-            format!("it speaks plain HTTP, and {key} begins with TLS"),
+            format!("the client sent plain HTTP, but {key} requires TLS"),
         ),
         _ => return None,
     })

@@ -66,8 +66,8 @@ impl Opened {
 impl Bucket {
     /// Sends nothing yet. The name of the bucket goes into the path, unless the host of the endpoint begins with it.
     pub(crate) fn new(settings: &UploadBucket) -> Result<Self, String> {
-        let endpoint = Url::parse(&settings.endpoint)
-            .map_err(|error| format!("its endpoint cannot be used: {error}"))?;
+        let endpoint =
+            Url::parse(&settings.endpoint).map_err(|error| format!("invalid endpoint: {error}"))?;
         let service = endpoint
             .domain()
             .and_then(|it| it.strip_prefix(&settings.name)?.strip_prefix('.'));
@@ -87,7 +87,7 @@ impl Bucket {
                 .unwrap_or(DEFAULT_REGION)
                 .to_owned(),
             authorities: authorities
-                .map_err(|fault| format!("its CA: {fault}"))?
+                .map_err(|fault| format!("invalid CA: {fault}"))?
                 .unwrap_or_default(),
         };
         let key = AccessKey {
@@ -186,7 +186,8 @@ impl Bucket {
                 .accepted()?;
             if got.body != PAGE || !got.is_attachment {
                 return Err(
-                    "it does not serve a file with the headers that a signed URL names".to_owned(),
+                    "the bucket does not return the response headers requested in a signed URL"
+                        .to_owned(),
                 );
             }
             if self
@@ -197,12 +198,12 @@ impl Bucket {
                 .status
                 .is_success()
             {
-                return Err("anybody can read it, so a file could run as a page".to_owned());
+                return Err("the bucket is publicly readable, so a browser could run an uploaded file as a web page".to_owned());
             }
             let is_listed = self.list(key).await?.iter().any(|it| it == key);
             is_listed
                 .then_some(())
-                .ok_or_else(|| "it does not list its objects".to_owned())
+                .ok_or_else(|| "the bucket does not list its objects".to_owned())
         };
         tried.await.and(self.delete(key).await)
     }
@@ -242,7 +243,7 @@ impl Bucket {
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&chunk);
             if body.len() > ANSWER_BYTES {
-                return Err(format!("its answer to {what} is longer than 1 MiB"));
+                return Err(format!("the response to {what} is larger than 1 MiB"));
             }
         }
         Ok(Answer {
@@ -262,7 +263,9 @@ async fn request<T>(
     let done = timeout(TIMEOUT, operation).await;
     let done = done.map_err(|_| format!("{what} has timed out"))?;
     done.map_err(|error| match &error.last.answer {
-        Some(answer) if answer.status.is_success() => "its answer is no list of objects".to_owned(),
+        Some(answer) if answer.status.is_success() => {
+            "the response is not an object list".to_owned()
+        }
         Some(answer) => refusal(what, answer),
         None => format!("{what} has failed: {}", error.cause()),
     })
@@ -273,7 +276,7 @@ fn refusal(what: &str, answer: &s3::Answer) -> String {
     let code = answer.code.as_ref();
     let code = code.filter(|it| it.len() <= 64 && it.bytes().all(|it| it.is_ascii_alphanumeric()));
     let code = code.map(|it| format!(" ({it})")).unwrap_or_default();
-    format!("it answers {what} with {}{code}", answer.status)
+    format!("{what} returned {}{code}", answer.status)
 }
 
 struct Answer {

@@ -89,7 +89,7 @@ impl Files {
                     pause = MAX_PAUSE.min(pause * 2);
                     warn!(
                         fault,
-                        "cannot delete files in the bucket: the leader tries again"
+                        "cannot delete files in the bucket; the leader will retry"
                     );
                     applied.mark_changed();
                     break;
@@ -122,7 +122,7 @@ async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), S
             return Ok(());
         }
         if listed == deleted {
-            return Err("it still lists objects that were deleted".to_owned());
+            return Err("the bucket still lists deleted objects".to_owned());
         }
         let each = stream::iter(listed.clone()).map(|key| async move { bucket.delete(&key).await });
         each.buffer_unordered(DELETIONS).try_collect::<()>().await?;

@@ -33,9 +33,14 @@ const SPACE_PERIOD: Duration = Duration::from_millis(50);
 /// How long, and for how many bytes, the body of a refused request is still read.
 const LINGER: (Duration, usize) = (Duration::from_secs(2), 1 << 20);
 
-const GONE: UploadError = UploadError(StatusCode::GONE, "the slot has expired: ask for a new one");
-const OVERTAKEN: UploadError =
-    UploadError(StatusCode::CONFLICT, "another PUT for this slot has begun");
+const GONE: UploadError = UploadError(
+    StatusCode::GONE,
+    "the upload slot has expired: request a new slot",
+);
+const OVERTAKEN: UploadError = UploadError(
+    StatusCode::CONFLICT,
+    "another PUT request for this slot has started",
+);
 const TOO_LONG: UploadError = UploadError(
     StatusCode::PAYLOAD_TOO_LARGE,
     "the file is larger than its slot",
@@ -62,7 +67,7 @@ impl Files {
         if !keys.allows_put(file, request.uri.query().unwrap_or_default()) {
             return Err(UploadError(
                 StatusCode::FORBIDDEN,
-                "this is not the URL for the PUT of a slot",
+                "this is not the PUT URL of an upload slot",
             ));
         }
         let _turn = self.uploads.take(client.source).await?;
@@ -81,7 +86,7 @@ impl Files {
             )
             .await;
             let part = part.map_err(|_| {
-                UploadError(StatusCode::REQUEST_TIMEOUT, "the file comes too slowly")
+                UploadError(StatusCode::REQUEST_TIMEOUT, "the upload is too slow")
             })??;
             let bytes = part.len();
             let proposed = self.propose_part(Command::Part(file, attempt, index, Data(part)));
@@ -105,12 +110,12 @@ impl Files {
             Some(head) if head.attempt < ATTEMPTS => Ok(head),
             Some(_) => Err(UploadError(
                 StatusCode::GONE,
-                "the PUT has begun too often: ask for a new slot",
+                "too many upload attempts: request a new slot",
             )),
             None => Err(match self.head(file).await {
                 Ok(_) => UploadError(
                     StatusCode::CONFLICT,
-                    "the file is there already, and cannot be replaced",
+                    "the file already exists and cannot be replaced",
                 ),
                 Err(NOT_FOUND) => GONE,
                 Err(refusal) => refusal,
@@ -173,7 +178,7 @@ fn check(request: &Parts, body: &Incoming, head: &Head) -> Result<(), UploadErro
     match sent.zip(head.content_type.as_deref().map(headers::essence)) {
         Some((sent, declared)) if sent != declared => Err(UploadError(
             StatusCode::UNSUPPORTED_MEDIA_TYPE,
-            "the Content-Type is not that of the slot",
+            "the Content-Type does not match the upload slot",
         )),
         _ => Ok(()),
     }

@@ -43,7 +43,7 @@ impl Turns {
             }
             Turn(source, Arc::clone(&self.taken))
         };
-        let text = "too many files are under way: repeat the request";
+        let text = "too many concurrent file transfers: retry the request";
         timeout(QUEUE_TIMEOUT, waiting)
             .await
             .map_err(|_| UploadError(StatusCode::SERVICE_UNAVAILABLE, text))

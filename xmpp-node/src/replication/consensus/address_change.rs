@@ -43,7 +43,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         if consensus.member_reports.is_unsaved()
             && let Err(error) = run_blocking(move || saving.member_reports.save()).await
         {
-            warn!(%error, "what the other members said is not kept");
+            warn!(%error, "cannot save the reports from other members");
         }
         if consensus.raft.is_leader()
             && let Err(error) = consensus.settle_addresses(&members).await

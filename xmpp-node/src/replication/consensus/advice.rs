@@ -4,21 +4,19 @@
 use std::io;
 
 /// Advice for a file whose content is not what the node wrote.
-pub(super) const DAMAGED: &str = "while a majority of the other members runs, save what can be read with `xmpp rescue <file>`, delete log, snapshots and identity.json in \
-    the directory that `node.dir` names, and start the node again: it joins as a new member by itself if it has \
-    `cluster.seeds`, else by `xmpp cluster join`";
+pub(super) const DAMAGED: &str = "if a majority of the other members is running, save the readable stanzas with `xmpp rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`";
 
 /// Advice for a format that this build does not know. The data is whole, so it must stay.
-pub(super) const NEWER: &str = "was written by a newer release: start that one";
+pub(super) const NEWER: &str = "was written by a newer release: run that release";
 
 /// Advice for an error of the operating system; empty if there is none beyond its own text.
 pub(super) fn on(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            "; make room there or enlarge the volume, and start the node again: nothing accepted is lost"
+            "; free disk space or enlarge the volume, and restart the node; no accepted stanza is lost"
         }
         io::ErrorKind::ReadOnlyFilesystem | io::ErrorKind::PermissionDenied => {
-            "; let the node write there, and start it again"
+            "; give the node write permission for this path, and restart it"
         }
         _ => "",
     }

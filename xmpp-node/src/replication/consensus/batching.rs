@@ -150,7 +150,7 @@ impl Proposer {
                 if !batches.is_empty() && attempts >= ATTEMPTS {
                     warn!(
                         batches = batches.len(),
-                        "no quorum takes what is proposed; it stays with its origins"
+                        "no quorum accepts the proposals; they remain queued on the proposing nodes"
                     );
                 }
                 batches.clear();

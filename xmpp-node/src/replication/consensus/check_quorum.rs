@@ -135,7 +135,7 @@ impl Consensus {
     /// Does not wait for the outcome, which this node may never hear of.
     async fn hand_over(&self, reason: &str) {
         if let Some(successor) = self.successor() {
-            warn!(reason, "this node hands leadership over");
+            warn!(reason, "this node is transferring leadership");
             // An error says that the Raft core has ended, and the node with it.
             let _ = self.raft.trigger().transfer_leader(successor).await;
         }

@@ -253,7 +253,7 @@ impl Consensus {
         drop(known);
         self.suspend();
         if let Err(error) = record.write(&self.comparison.dir) {
-            warn!(%error, "after a restart the node will not know that its state differs");
+            warn!(%error, "cannot save the divergence marker; it will be lost on restart");
         }
         Event::Differs(record.divergence).tell();
     }
@@ -283,9 +283,9 @@ impl Consensus {
         match ended.and_then(|()| Record::delete(&self.comparison.dir).map_err(io::Error::other)) {
             Ok(()) => {
                 known.record = None;
-                info!("no member that counts differs from this node any more: it takes part again");
+                info!("the state divergence is resolved; this node resumes operation");
             }
-            Err(error) => warn!(%error, "this node cannot take part again yet"),
+            Err(error) => warn!(%error, "this node cannot resume operation yet"),
         }
     }
 }

@@ -38,10 +38,10 @@ pub enum DecodeError {
     #[error("entry index out of range")]
     Index,
     /// A voter of the membership is not among its nodes, or it has no voters at all.
-    #[error("entry with an impossible membership")]
+    #[error("entry with an invalid membership")]
     Membership,
     /// The payload runs past the end.
-    #[error("entry payload of {expected} bytes cut off after {found}")]
+    #[error("entry payload of {expected} bytes truncated after {found}")]
     Payload {
         /// Bytes the header announced.
         expected: u64,

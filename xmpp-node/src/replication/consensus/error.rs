@@ -11,16 +11,16 @@ use crate::replication::peer::DialError;
 #[derive(Debug, thiserror::Error)]
 pub enum ConsensusError {
     /// Only the leader does this.
-    #[error("this node does not lead")]
+    #[error("this node is not the leader")]
     NotLeader(Option<Member>),
     /// The node belongs to a cluster.
-    #[error("this node is a member of a cluster already")]
+    #[error("this node is already a member of a cluster")]
     AlreadyInitialized,
     /// There is no such member.
     #[error("there is no such member")]
     UnknownMember,
     /// The cluster would have no member.
-    #[error("it is the only member of its cluster, which ends with it")]
+    #[error("the only member of a cluster cannot be removed")]
     LastMember,
     /// Another member has this name or address, which must be unique.
     #[error("{0}")]
@@ -29,19 +29,19 @@ pub enum ConsensusError {
     #[error("{0}")]
     Level(String),
     /// The group has as many members as it may have.
-    #[error("the cluster has {} members, which is the most", members::MAX_MEMBERS)]
+    #[error("the cluster has the maximum of {} members", members::MAX_MEMBERS)]
     TooManyMembers,
     /// Too few other voters are connected to elect one of them.
-    #[error("no other voter is there that could lead")]
+    #[error("no other voter is available to become the leader")]
     NoSuccessor,
     /// There was no answer in time. The request may still be carried out.
-    #[error("no decision in time: there may be no quorum")]
+    #[error("the request timed out; the cluster may have no quorum")]
     Timeout,
     /// The replicated state refused the change.
     #[error("{0}")]
     Refused(ConfigureError),
     /// The cluster does not take this node in.
-    #[error("the cluster refuses this node: {0}")]
+    #[error("the cluster rejected this node: {0}")]
     JoinRefused(String),
     /// A node cannot be reached.
     #[error("cannot reach {0}")]

@@ -128,7 +128,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         let next_term = leadership.wait_for(|now| now.term != term);
         let _ = timeout(PAUSE + 2 * round_trip, next_term).await;
     }
-    info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is gone");
+    info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is unreachable");
 }
 
 /// Answers a follower that lost the leader: whether this node lost it too. Its own links may close a little later, so

@@ -100,7 +100,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
                     (applied, moved) = (now_applied, Instant::now());
                 } else if moved.elapsed() >= consensus.times().patience(STALL) {
-                    debug!("nothing was applied for a while: sending again");
+                    debug!("proposals were not applied in time; resending them");
                     consensus.proposals.rewind();
                     moved = Instant::now();
                 }

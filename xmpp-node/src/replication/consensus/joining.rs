@@ -123,7 +123,7 @@ impl Consensus {
         if !self.raft.is_leader() {
             return match self.leader_member() {
                 Some(leader) => JoinAnswer::Elsewhere(leader.peer),
-                None => JoinAnswer::Refused("this node knows of no leader".to_owned()),
+                None => JoinAnswer::Refused("no leader is known to this node".to_owned()),
             };
         }
         if let Some(fault) = fault(&request.member) {
@@ -133,7 +133,7 @@ impl Consensus {
             return JoinAnswer::Refused("the cluster is not configured yet".to_owned());
         };
         if self.applied.router().was_removed(request.id) {
-            let text = "this node was removed, and will notice within a second: then it can join as a new one";
+            let text = "this node was removed; wait a second for it to reset, then join again";
             return JoinAnswer::Refused(text.to_owned());
         }
         if self.voters().contains(&request.id) && !self.is_joint() {
@@ -177,7 +177,7 @@ impl Consensus {
             let domain = format!("{name}.{}", router.domain());
             let Some(bridge) = router.bridge(&domain) else {
                 return Some(format!(
-                    "it has no bridge {name}: `xmpp callbridge remove {name}` here, or `xmpp callbridge add-secret {name}` on a member"
+                    "the cluster has no bridge {name}: run `xmpp callbridge remove {name}` on this node, or `xmpp callbridge add-secret {name}` on a member"
                 ));
             };
             let known = bridge.secrets.iter().any(|sealed| {
@@ -189,7 +189,7 @@ impl Consensus {
             });
             (!known).then(|| {
                 format!(
-                    "its secret of bridge {name} is another one: `xmpp callbridge add-secret {name}` here with the one that `xmpp callbridge list --reveal` shows on a member"
+                    "the cluster has a different secret for bridge {name}: show it with `xmpp callbridge list --reveal` on a member, and set it with `xmpp callbridge add-secret {name}` on this node"
                 )
             })
         });
@@ -240,7 +240,7 @@ impl Consensus {
                 Ok(JoinAnswer::Learner(_)) => {}
                 Err(_) => {
                     return Err(ConsensusError::Unreachable(
-                        "the answer is unreadable".to_owned(),
+                        "the response is invalid".to_owned(),
                     ));
                 }
             }

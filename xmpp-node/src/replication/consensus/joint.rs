@@ -27,7 +27,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             && consensus.is_joint()
             && let Err(error) = consensus.leave_joint().await
         {
-            warn!(%error, "a change of who votes is not finished yet");
+            warn!(%error, "a membership change is still in progress");
         }
     }
 }
@@ -66,7 +66,7 @@ impl Consensus {
         let nobody = ChangeMembers::AddVoterIds(BTreeSet::new());
         self.change(|| self.raft.change_membership(nobody.clone(), true))
             .await?;
-        info!("finished a change of who votes that was cut off");
+        info!("completed an interrupted membership change");
         Ok(())
     }
 }

@@ -74,14 +74,12 @@ impl Build {
         let Self { oldest, newest, .. } = self;
         if *newest < level {
             return Some(format!(
-                "{node} runs {self}, which supports no higher level than {newest}, and the cluster has level {level}: \
-                 install the release of the members on it ({VERSION}), and let it join again"
+                "{node} runs {self}, which supports levels up to {newest}, but the cluster has level {level}: install the members' release ({VERSION}) on that node, and join again"
             ));
         }
         (*oldest > level).then(|| {
             format!(
-                "{node} runs {self}, which supports no lower level than {oldest}, and the cluster has level {level}: \
-                 upgrade the members ({VERSION}) first, raise the level (`xmpp cluster level raise`), and let it join again"
+                "{node} runs {self}, which requires at least level {oldest}, but the cluster has level {level}: upgrade the members ({VERSION}) first, raise the level (`xmpp cluster level raise`), and join again"
             )
         })
     }
@@ -157,7 +155,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         if let Some(to) = wait.due(target, after, Instant::now())
             && let Err(error) = consensus.raise_level(to).await
         {
-            warn!(level = to.0, %error, "the level of the cluster has not risen yet");
+            warn!(level = to.0, %error, "cannot raise the cluster level yet");
         }
     }
 }
@@ -238,11 +236,11 @@ impl Consensus {
     fn obstacle(&self, id: u64, member: &Member, to: Level) -> Option<String> {
         let name = &member.name;
         let Some(build) = self.builds.of(id) else {
-            return Some(format!("{name} does not answer which release it runs"));
+            return Some(format!("{name} has not reported its release"));
         };
         (build.newest < to).then(|| {
             format!(
-                "{name} runs {build}, which supports no higher level than {}",
+                "{name} runs {build}, which supports levels up to {}",
                 build.newest
             )
         })
@@ -263,7 +261,7 @@ impl Consensus {
             return Ok(());
         }
         if to > newest() {
-            let fault = format!("{VERSION} supports no higher level than {}", newest());
+            let fault = format!("{VERSION} supports levels up to {}", newest());
             return Err(ConsensusError::Level(fault));
         }
         self.ask_builds().await;
@@ -276,7 +274,7 @@ impl Consensus {
             // A member may go back to an older build while the command waits for a later leader.
             self.configure_in_term(&Command::Raise { to: level }, Some(term))
                 .await?;
-            info!(level = level.0, "the level of the cluster has risen");
+            info!(level = level.0, "the cluster level was raised");
         }
         Ok(())
     }
@@ -370,17 +368,17 @@ mod tests {
             (
                 Build::before_levels(),
                 1,
-                "a release before 0.2.0, which supports no higher level than 0",
+                "a release before 0.2.0, which supports levels up to 0",
             ),
             (
                 build(0, 1),
                 2,
-                "9.9.9 (1a2b3c4), which supports no higher level than 1",
+                "9.9.9 (1a2b3c4), which supports levels up to 1",
             ),
             (
                 build(2, 3),
                 1,
-                "9.9.9 (1a2b3c4), which supports no lower level than 2",
+                "9.9.9 (1a2b3c4), which requires at least level 2",
             ),
         ] {
             let text = build.misfit("xmpp4", Level(level)).expect("is refused");

@@ -101,7 +101,7 @@ impl MemberReports {
         };
         let members = read().unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::NotFound {
-                warn!(file = %file.display(), %error, "what the other members said is forgotten");
+                warn!(file = %file.display(), %error, "discarding the saved reports from other members");
             }
             BTreeMap::new()
         });

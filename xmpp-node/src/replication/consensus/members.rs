@@ -131,7 +131,7 @@ impl Consensus {
             // Only one of the two would answer at that address.
             let (peer, other) = (member.peer, &other.name);
             return Err(ConsensusError::Taken(format!(
-                "{peer} is the address of {other}: `xmpp listen` gives this node its own; if {other} is gone, `xmpp rescue <file>` on its directory, then `xmpp cluster remove {other}` on a member"
+                "{peer} is the address of {other}: set another address with `xmpp listen`; if {other} is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove {other}` on a member"
             )));
         }
         if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {
@@ -214,7 +214,7 @@ impl Consensus {
             name = member.name,
             old = %NodeId(old),
             new = %NodeId(id),
-            "a member comes back under a new id"
+            "a member is rejoining with a new id"
         );
         self.remove(old).await
     }

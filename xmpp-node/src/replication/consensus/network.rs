@@ -292,7 +292,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
                         tokio::select! {
                             biased;
                             _ = look.tick() => if lagging.is_too_long(matched.last(target)) {
-                                info!(member = %NodeId(target), "is too far behind: it gets a snapshot");
+                                info!(member = %NodeId(target), "the member is too far behind; sending a snapshot");
                                 return Some((Err(unreachable(LinkError::Full)), None));
                             },
                             answer = receiver.recv() => break answer,

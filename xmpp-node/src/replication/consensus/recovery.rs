@@ -101,7 +101,7 @@ pub(crate) async fn recover<T>(
     }
     let last = last.max(log.reader().last_log_id());
     let Some(last) = last.filter(|_| !router.cluster().is_empty()) else {
-        anyhow::bail!("this node has nothing to go on with");
+        anyhow::bail!("this node has no data to recover");
     };
     drop(log);
     let first = LogId::new(
@@ -123,7 +123,7 @@ pub(crate) async fn recover<T>(
     info!(
         last = last.index,
         first = first.index,
-        "the cluster goes on with this node alone"
+        "recovering the cluster with this node as its only member"
     );
     let prepared = prepare(&mut router);
     write(dir, local, first, router).await?;

@@ -210,7 +210,7 @@ pub fn keep(dir: &Path, node: u64) -> io::Result<Option<PathBuf>> {
     let _ = fs::remove_file(&part);
     rescued.save(&part)?;
     fs::rename(&part, &file).and_then(|()| sync_parent(&file))?;
-    warn!(file = %file.display(), stanzas = rescued.stanzas(), "the stanzas that waited at this node are saved");
+    warn!(file = %file.display(), stanzas = rescued.stanzas(), "saved the stanzas queued on this node");
     Ok(Some(file))
 }
 

@@ -72,7 +72,7 @@ impl Runs {
         if stored.outdated.is_none() {
             stored.outdated = Some(why.to_owned());
             if let Err(error) = self.save(&stored) {
-                warn!(%error, "after a restart the node may not know that it has an old copy");
+                warn!(%error, "cannot save the run history; the node may not detect outdated data after a restart");
             }
         }
     }

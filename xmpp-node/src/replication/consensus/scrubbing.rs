@@ -57,7 +57,7 @@ async fn scrub(consensus: &Consensus) -> Option<()> {
             .snapshot
             .map(|it| it.index);
         if consensus.log.purged() >= Some(through) {
-            debug!(through, "the log has no erased text any more");
+            debug!(through, "erased content was purged from the log");
             return Some(());
         }
         if consensus.comparison.may_compact() && !consensus.lagging.needs_log(snapshot) {

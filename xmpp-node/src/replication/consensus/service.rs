@@ -50,11 +50,11 @@ impl Service for Answers {
                 warn!(
                     peer = from.name,
                     node = %NodeId(header.node),
-                    "sent commands of another node: not proposed"
+                    "ignoring commands that a peer sent for another node"
                 );
             }
             Err(error) => {
-                warn!(peer = from.name, %error, "sent commands that cannot be read: not proposed")
+                warn!(peer = from.name, %error, "ignoring invalid commands from a peer")
             }
         }
     }

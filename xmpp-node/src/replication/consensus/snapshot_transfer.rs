@@ -42,7 +42,7 @@ pub(super) enum TransferError {
     #[error("cannot read the snapshot: {0}")]
     Disk(#[from] io::Error),
     /// The receiver refused the snapshot, or has lost the pieces before.
-    #[error("the receiver did not take the snapshot")]
+    #[error("the receiver rejected the snapshot")]
     Refused,
 }
 
@@ -142,7 +142,7 @@ impl Receiver {
             }
             Ok(Collected::Misfit) => Taken::Refused,
             Err(error) => {
-                warn!(%error, "cannot take a snapshot");
+                warn!(%error, "cannot receive a snapshot");
                 Taken::Refused
             }
         };

@@ -177,7 +177,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let seen = self
             .samples
             .install(router, meta.last_log_id.map(Into::into));
-        info!(index, bytes, "caught up by a snapshot");
+        info!(index, bytes, "caught up from a snapshot");
         self.proposals.applied(seen);
         self.set_last(|last| {
             *last = Last {

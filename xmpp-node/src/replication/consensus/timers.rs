@@ -107,7 +107,10 @@ impl Timers {
         let held: Vec<_> = consensus.applied.router().contested().collect();
         let probe = consensus.times().patience(PROBE);
         for (session, epoch, newcomer) in due(&mut self.held, &held, now, |_| probe) {
-            info!(?session, "did not answer: its name goes to the newcomer");
+            info!(
+                ?session,
+                "the existing stream did not respond; a new stream replaces it"
+            );
             self.decided.push(Command::Evict {
                 session,
                 epoch,
@@ -188,7 +191,7 @@ impl Timers {
             .filter(|id| members.iter().all(|(member, _)| member != id))
             .collect();
         for node in due(&mut self.strays, &strays, now, |_| STRAY) {
-            info!(node = %NodeId(node), "is no member: it is forgotten");
+            info!(node = %NodeId(node), "removing the state of a node that is no longer a member");
             self.decided.push(Command::ForgetNode { node });
         }
     }
@@ -219,7 +222,7 @@ impl Timers {
                 Command::NodeDown { node, .. } if consensus.hears(node) => continue,
                 Command::NodeDown { node, .. } => info!(
                     node = %NodeId(node),
-                    "is gone: its sessions wait for their next stream"
+                    "the node is unreachable; its sessions are detached until they reconnect"
                 ),
                 _ => {}
             }

@@ -75,7 +75,7 @@ pub(super) enum Next {
 pub(super) enum Fault {
     #[error(transparent)]
     Frame(#[from] FrameError),
-    #[error("frame {0:?} has no place here")]
+    #[error("unexpected frame {0:?}")]
     Unexpected(Tag),
     #[error("more answers than items on a stream")]
     Overrun,

@@ -132,7 +132,7 @@ pub(super) struct Frame {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The length is above the present limit.
-    #[error("a frame of {length} bytes, at most {limit} are allowed")]
+    #[error("a frame of {length} bytes exceeds the maximum of {limit}")]
     TooLong {
         /// The length field, bytes.
         length: usize,

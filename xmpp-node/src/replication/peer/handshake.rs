@@ -45,7 +45,7 @@ pub enum DialError {
     #[error("the handshake failed: {}", reason(.0))]
     Handshake(#[from] io::Error),
     /// It took too long.
-    #[error("the handshake took too long")]
+    #[error("the handshake timed out")]
     Timeout,
     /// The peer sent no frames of this protocol.
     #[error(transparent)]
@@ -111,7 +111,8 @@ fn reason(error: &io::Error) -> String {
     match inner {
         Some(rustls::Error::AlertReceived(
             AccessDenied | BadCertificate | CertificateExpired | CertificateUnknown | UnknownCA,
-        )) => "the peer does not accept this node's certificate: its log says why".to_owned(),
+        )) => "the peer does not accept this node's certificate; see the peer's log for the reason"
+            .to_owned(),
         Some(rustls::Error::InvalidCertificate(CertificateError::Other(ours))) => {
             ours.0.to_string()
         }

@@ -102,7 +102,7 @@ impl Hello {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The protocols differ.
-    #[error("protocol version {theirs} is not supported here, this node speaks {ours}")]
+    #[error("protocol version {theirs} is not supported; this node uses version {ours}")]
     Version {
         /// [`PROTOCOL_VERSION`].
         ours: u16,
@@ -116,7 +116,9 @@ pub enum Refusal {
     #[error("the certificate carries no node role")]
     NoRole,
     /// The certificate belongs to another node.
-    #[error("the certificate is for node '{certified}', but the hello says '{claimed}'")]
+    #[error(
+        "the certificate is for node '{certified}', but the peer identified itself as '{claimed}'"
+    )]
     Role {
         /// Name in the certificate.
         certified: String,
@@ -124,10 +126,10 @@ pub enum Refusal {
         claimed: String,
     },
     /// The hello says a name that no node can have.
-    #[error("{0:?} is no name of a node")]
+    #[error("{0:?} is not a valid node name")]
     Name(String),
     /// Another cluster.
-    #[error("cluster id '{theirs}' is not this cluster ('{ours}')")]
+    #[error("cluster id '{theirs}' does not match this cluster ('{ours}')")]
     Cluster {
         /// Cluster of the refusing node.
         ours: String,

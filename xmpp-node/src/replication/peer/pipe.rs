@@ -35,10 +35,10 @@ pub enum LinkError {
     #[error("the body is too large for a frame")]
     TooLarge,
     /// The connection or the stream ended first. Whether the peer received anything is unknown.
-    #[error("the connection ended before an answer came")]
+    #[error("the connection closed before a response arrived")]
     Closed,
     /// The caller's time is over. Whether the peer received anything is unknown.
-    #[error("no answer in time")]
+    #[error("the request timed out")]
     Timeout,
     /// The peer answers too many requests of this link already; it did not look at this one.
     #[error("the peer is busy")]

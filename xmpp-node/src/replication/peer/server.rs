@@ -181,7 +181,7 @@ impl RejectionLog {
         let text = error.to_string();
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last.get(&from) == Some(&text) {
-            tracing::debug!(%from, %error, "a peer connection was not accepted again");
+            tracing::debug!(%from, %error, "another peer connection was rejected for the same reason");
             return;
         }
         tracing::warn!(%from, %error, "a peer connection was not accepted");

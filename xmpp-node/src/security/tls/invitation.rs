@@ -29,14 +29,14 @@ pub struct Invitation {
 pub enum Malformed {
     /// It does not begin with an address.
     #[error(
-        "this is no invitation: one begins with the address of a member, such as 192.0.2.30:7222/"
+        "invalid invitation: it must begin with the address of a member, such as 192.0.2.30:7222/"
     )]
     Foreign,
     /// Its end is missing.
-    #[error("the invitation is cut off")]
+    #[error("the invitation is truncated")]
     Truncated,
     /// Something was inserted, or left out in the middle.
-    #[error("the invitation is damaged: it has characters that it cannot have, or lacks some")]
+    #[error("the invitation is damaged: characters are invalid or missing")]
     Damaged,
 }
 

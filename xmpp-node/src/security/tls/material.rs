@@ -215,7 +215,7 @@ impl PeerMaterial {
             (Err(error), _) => return Err(fault(error.to_string())),
             (Ok(identity), Some(role)) if *role != identity => {
                 let (found, wanted) = (identity.uri(), role.uri());
-                return Err(fault(format!("bears {found}, not {wanted}")));
+                return Err(fault(format!("identifies {found}, not {wanted}")));
             }
             (Ok(_), _) => {}
         }
@@ -254,7 +254,7 @@ fn pair(
 fn malformed(error: &CertificateError) -> String {
     // The kind of the error is only in its text.
     match error.to_string().contains("UnsupportedCertVersion") {
-        true => "the certificate is of X.509 version 1, which nobody accepts for TLS: have it issued with subjectAltName, which makes it one of version 3".to_owned(),
+        true => "the certificate uses X.509 version 1, which is not supported for TLS: reissue it as version 3, with a subjectAltName".to_owned(),
         false => format!("the certificate is malformed: {error}"),
     }
 }
@@ -316,7 +316,10 @@ fn authorities(
         roots.add(certificate).map_err(|error| {
             vec![Fault::new(
                 key,
-                format!("{}: holds an unusable certificate: {error}", path.display()),
+                format!(
+                    "{}: contains an unusable certificate: {error}",
+                    path.display()
+                ),
             )]
         })?;
     }

@@ -63,7 +63,7 @@ impl Pins {
             let unreadable = |error: &dyn std::fmt::Display| {
                 fault(
                     keys.0,
-                    format!("certificate {number} of it cannot be used: {error}"),
+                    format!("certificate {number} in the bundle cannot be used: {error}"),
                 )
             };
             let (_, parsed) =
@@ -79,7 +79,12 @@ impl Pins {
         }
         let name = |name: &String| {
             let parsed = ServerName::try_from(name.clone());
-            parsed.map_err(|_| vec![Fault::new(keys.1, format!("{name:?} is no DNS name"))])
+            parsed.map_err(|_| {
+                vec![Fault::new(
+                    keys.1,
+                    format!("{name:?} is not a valid DNS name"),
+                )]
+            })
         };
         let names = names.iter().map(name).collect::<Result<Vec<_>, _>>()?;
         Ok(Self {
@@ -126,7 +131,9 @@ impl Pins {
             fingerprint: fingerprint(certificate),
             bundle: self.bundle.display().to_string(),
             issued: issued.map_or_else(String::new, |error| {
-                format!(", nor issued by a CA in it for a name of peer.trust_names: {error}")
+                format!(
+                    ", and no CA in that bundle issued it for a name in peer.trust_names: {error}"
+                )
             }),
         };
         Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(untrusted))))

@@ -190,7 +190,7 @@ impl Transport {
         }
         record(|seen| seen.last.answer = Some(Answer::read(head.status, &head.headers, &text)));
         match head.status.is_success() {
-            true => Err(undecodable("the answer is no list".into())),
+            true => Err(undecodable("the response is not an object list".into())),
             false => Ok(HttpResponse::from_parts(head, text.into())),
         }
     }

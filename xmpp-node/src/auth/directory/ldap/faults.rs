@@ -5,12 +5,11 @@ use xmpp_node_api::admin::DirectoryFault;
 
 use crate::auth::directory::fault;
 
-const REACH: &str = "check that the server runs, and that every node can reach its host and port";
-const SCHEME: &str =
-    "ldaps:// is for the port with TLS, usually 636, and ldap:// for the other one, usually 389";
+const REACH: &str = "check that the server is running and reachable from every node";
+const SCHEME: &str = "use ldaps:// for the TLS port (usually 636) and ldap:// for the plain or STARTTLS port (usually 389)";
 
 pub(super) fn silent(url: &str) -> DirectoryFault {
-    fault("ldap.urls", format!("{url} does not answer in time"), REACH)
+    fault("ldap.urls", format!("{url} timed out"), REACH)
 }
 
 /// `field` is the setting that the failed step has used.
@@ -25,10 +24,10 @@ pub(super) fn of(url: &str, field: &str, error: &LdapError) -> DirectoryFault {
     match (error, tls) {
         (_, Some(rustls::Error::InvalidCertificate(_))) => said(
             "ldap.ca",
-            "shows a certificate that is not trusted",
-            "give the CA that has issued it, and name the server as its certificate does",
+            "presented a certificate that is not trusted",
+            "specify the CA that issued the certificate, and use a host name that the certificate lists",
         ),
-        (_, Some(_)) => said("ldap.urls", "fails in the handshake of TLS", SCHEME),
+        (_, Some(_)) => said("ldap.urls", "failed the TLS handshake", SCHEME),
         (LdapError::Timeout { .. }, _) if field == "ldap.urls" => DirectoryFault {
             fix: format!("{REACH}; {SCHEME}"),
             ..silent(url)
@@ -46,30 +45,30 @@ pub(super) fn of(url: &str, field: &str, error: &LdapError) -> DirectoryFault {
         (LdapError::LdapResult { result }, _) => match result.rc {
             _ if field == "ldap.urls" => said(
                 "ldap.tls",
-                "refuses STARTTLS",
-                "give the server a certificate, or use ldaps://, or switch TLS off on a network that you trust",
+                "rejected STARTTLS",
+                "install a certificate on the server, use ldaps://, or disable TLS if you trust the network",
             ),
             49 => said(
                 "ldap.bind_password",
-                "refuses the account that searches",
-                "correct its DN or its password, or unlock it",
+                "rejected the bind account",
+                "correct the bind DN or password, or unlock the account",
             ),
-            8 | 13 => said("ldap.tls", "demands TLS", "switch TLS on"),
+            8 | 13 => said("ldap.tls", "requires TLS", "enable TLS"),
             1 | 48 | 50 => said(
                 "ldap.bind_dn",
                 "does not allow the search",
-                "name an account that may read the users and the groups",
+                "use a bind account with permission to read users and groups",
             ),
             4 | 11 => said(
                 "ldap.bind_dn",
-                "ends a listing at its limit",
+                "truncated the search results at its size limit",
                 "raise the limit for this account; in OpenLDAP: olcLimits: * size.prtotal=unlimited",
             ),
-            10 | 32 | 34 => said(field, "does not know this DN", "correct it"),
-            _ => said(field, "refuses", "look into the log of the server"),
+            10 | 32 | 34 => said(field, "has no entry with this DN", "correct the DN"),
+            _ => said(field, "refuses", "check the LDAP server's log"),
         },
         (LdapError::UrlParsing { .. } | LdapError::DNSName { .. }, _) => {
-            said("ldap.urls", "cannot be used", "correct it")
+            said("ldap.urls", "cannot be used", "correct the DN")
         }
         _ => fault(
             "ldap.urls",

@@ -28,14 +28,16 @@ impl UserFilter {
                     .iter()
                     .any(|it| it.contains(['*', '\\', '%']))
         };
-        let (attribute, prefix, suffix) = parts.filter(is_plain).ok_or("must first compare an attribute with %u for equality, as in (uid=%u) or (mail=%u@example.test)")?;
+        let (attribute, prefix, suffix) = parts.filter(is_plain).ok_or(
+            "must begin with an equality match on %u, such as (uid=%u) or (mail=%u@example.test)",
+        )?;
         let this = Self {
             attribute: attribute.to_owned(),
             around: (prefix.to_lowercase(), suffix.to_lowercase()),
             text,
         };
         filter(&this.for_all())
-            .map_err(|_| "must stay a filter with * in place of %u, which lists all users")?;
+            .map_err(|_| "must remain a valid filter when %u is replaced by * to list all users")?;
         Ok(this)
     }
 
@@ -76,7 +78,7 @@ pub(super) fn filter(text: &str) -> Result<String, &'static str> {
     };
     // The parser is recursive.
     let is_filter = text.matches('(').count() <= 64 && parse_filter(&text).is_ok();
-    is_filter.then_some(text).ok_or("is no filter of LDAP with at most 64 pairs of brackets, such as (&(objectClass=person)(ou=sales))")
+    is_filter.then_some(text).ok_or("must be an LDAP filter with at most 64 pairs of parentheses, such as (&(objectClass=person)(ou=sales))")
 }
 
 /// The filter for those of some groups that have a member.

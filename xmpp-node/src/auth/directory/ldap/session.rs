@@ -78,7 +78,7 @@ impl Session<'_> {
         };
         let Some(subject) = self.subject(entry) else {
             return Ok(Found::Unclear(
-                "its entry lacks the attribute that id_attribute names",
+                "the user's entry lacks the attribute set in id_attribute",
             ));
         };
         let (settings, uid) = (&self.ldap.settings, self.uid(entry, local));

@@ -108,7 +108,7 @@ impl Samples {
         let part = self.file.with_extension("part");
         let text = serde_json::to_vec(&kept).unwrap_or_default();
         if let Err(error) = fs::write(&part, text).and_then(|()| fs::rename(&part, &self.file)) {
-            warn!(file = %self.file.display(), %error, "the terms of the log are not kept");
+            warn!(file = %self.file.display(), %error, "cannot save the term history of the log");
         }
     }
 

@@ -29,7 +29,7 @@ pub enum LogError {
         path: PathBuf,
     },
     /// Only a newer build can read the segment. Nothing is damaged.
-    #[error("log segment {} {}; this release finds at byte {offset}: {unknown}", path.display(), advice::NEWER)]
+    #[error("log segment {} {}; unsupported data at byte {offset}: {unknown}", path.display(), advice::NEWER)]
     Newer {
         /// The segment.
         path: PathBuf,
@@ -88,31 +88,31 @@ impl LogError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Damage {
     /// The head of the segment is cut off or fails its checksum.
-    #[error("the segment's head does not check")]
+    #[error("invalid segment header")]
     Head,
     /// The segment has a format that this version of the program does not know.
     #[error("unknown log format {0}")]
     Version(u8),
     /// The segment's head carries another number than its file name.
-    #[error("the segment says that it is number {0}")]
+    #[error("the segment header has the unexpected number {0}")]
     Number(u64),
     /// The header of a group is cut off or fails its checksum.
-    #[error("a group's header does not check")]
+    #[error("invalid group header")]
     Group,
     /// A record, or the group around it, is cut off or fails its checksum.
-    #[error("a record does not check")]
+    #[error("invalid record checksum")]
     Record,
     /// A record of a kind that this version of the program does not know.
     #[error("unknown kind of record {0}")]
     Kind(u8),
     /// A record that checks, but does not hold what its kind says.
-    #[error("a record holds something else than its kind says")]
+    #[error("a record's content does not match its type")]
     Content,
     /// An entry that checks, but cannot be decoded.
     #[error(transparent)]
     Entry(#[from] DecodeError),
     /// An entry that does not follow the one before it.
-    #[error("entry {found} stands where {expected} should be")]
+    #[error("expected entry {expected}, found entry {found}")]
     Gap {
         /// Index that should come next.
         expected: u64,

@@ -133,7 +133,7 @@ fn a_full_disk_is_told_by_path_and_with_what_to_do() {
     let error = full.expect_err("the disk is full").to_string();
     let begin = format!("writing {}: ", dir.path().join("state.tmp").display());
     assert!(error.starts_with(&begin), "{error}");
-    assert!(error.contains("make room there"), "{error}");
+    assert!(error.contains("free disk space"), "{error}");
     assert_eq!(load(&store), Some((meta(5), Bytes::from_static(b"five"))));
 }
 
@@ -163,7 +163,7 @@ fn a_snapshot_of_a_newer_release_is_called_that() {
     fs::write(store.path(), bytes).expect("writes");
     let error = store.load().expect_err("refused").to_string();
     assert!(
-        error.contains("written by a newer release: start that one"),
+        error.contains("written by a newer release: run that release"),
         "{error}"
     );
     assert!(

@@ -56,7 +56,7 @@ pub enum EnrolmentError {
     #[error("{0}")]
     Unreachable(io::Error),
     /// Somebody else answers there. The secret was not sent.
-    #[error("it is no member of the cluster that made the invitation")]
+    #[error("the host is not a member of the cluster that created the invitation")]
     OtherCluster,
     /// The certificate is of that cluster and is not accepted, or TLS failed otherwise. The secret was not sent.
     #[error("the handshake failed: {0}")]
@@ -65,7 +65,7 @@ pub enum EnrolmentError {
     #[error("{}", .0.message)]
     Refused(AdminError),
     /// The answer cannot be read.
-    #[error("its answer cannot be read")]
+    #[error("the member's response is invalid")]
     Malformed,
 }
 

@@ -44,14 +44,14 @@ struct Wrong {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InvitationError {
     #[error(
-        "the invitation is unknown: it was copied wrongly, or the member that made it has restarted since"
+        "the invitation is unknown: it was copied incorrectly, or the member that created it has restarted"
     )]
     Unknown,
-    #[error("the invitation has expired at {} UTC", .0.shown())]
+    #[error("the invitation expired at {} UTC", .0.shown())]
     Expired(Timestamp),
     #[error("the invitation was revoked")]
     Revoked,
-    #[error("too many wrong invitations came from this address")]
+    #[error("too many invalid invitations from this address")]
     Throttled { seconds: u64 },
 }
 
@@ -126,7 +126,7 @@ impl From<InvitationError> for AdminError {
     fn from(refusal: InvitationError) -> Self {
         let fix = match refusal {
             InvitationError::Throttled { seconds } => format!("try again in {seconds} s"),
-            _ => "`xmpp invite` on any member makes a new one".to_owned(),
+            _ => "create a new invitation with `xmpp invite` on any member".to_owned(),
         };
         Self::new(ErrorCode::Forbidden, refusal.to_string()).with_fix(fix)
     }

@@ -190,7 +190,7 @@ fn names_without_a_ca_in_the_bundle_and_a_bundle_of_rubbish_are_named_by_their_k
     pki.write("trust.pem", rubbish);
     let (key, reason) = fault(&[]);
     assert_eq!(key, "peer.trust");
-    assert!(reason.contains("certificate 1 of it"), "{reason}");
+    assert!(reason.contains("certificate 1 in the bundle"), "{reason}");
 }
 
 #[tokio::test]

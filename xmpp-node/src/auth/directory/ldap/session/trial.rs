@@ -28,21 +28,21 @@ impl Session<'_> {
         };
         if named == 0 {
             let what = format!(
-                "{url} has {entries} entries for {} below {}, and none with a name that a user can have",
+                "{url} has {entries} entries for {} under {}, but none with a valid user name",
                 self.ldap.users.for_all(),
                 settings.base
             );
             return Err(fault(
                 "ldap.filter",
                 what,
-                "correct the filter or the base, or name an account that may read the users",
+                "correct the filter or the base, or use a bind account with permission to read users",
             ));
         }
         if identified == 0 {
             return Err(fault(
                 "ldap.id_attribute",
-                format!("no user at {url} has it"),
-                "take entryUUID, or objectGUID for Active Directory",
+                format!("no user at {url} has this attribute"),
+                "use entryUUID, or objectGUID for Active Directory",
             ));
         }
         let protection = match settings.tls {
@@ -57,7 +57,7 @@ impl Session<'_> {
         let empty = |field| {
             fault(
                 field,
-                format!("{url} has no such group with members"),
+                format!("{url} has no matching group with members"),
                 "correct the filter or group_base; members must be in member, uniqueMember or memberUid",
             )
         };
@@ -75,7 +75,7 @@ impl Session<'_> {
                 fault(
                     "ldap.shared_groups",
                     format!("the group {name} has more than {MEMBERS} members"),
-                    "leave it out of the filter",
+                    "exclude the group from the filter",
                 )
             }));
         }

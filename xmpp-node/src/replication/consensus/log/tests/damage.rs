@@ -316,7 +316,7 @@ fn a_record_that_checks_but_is_unknown_is_refused_even_at_the_end() {
     let refused = reread(dir.path()).map(|opened| opened.recovery);
     let error = refused.expect_err("refused");
     let text = error.to_string();
-    assert!(text.contains("start that one"), "{text}");
+    assert!(text.contains("run that release"), "{text}");
     assert!(
         !text.contains("damaged") && !text.contains("remove"),
         "{text}"
