@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub(crate) mod config_file;
+pub(crate) mod managed;
 mod source;
 pub mod stream_threads;
 pub(crate) mod ticks;

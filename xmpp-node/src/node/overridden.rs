@@ -76,7 +76,8 @@ impl Node {
 }
 
 fn log(it: &OverriddenKey) {
-    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix = it.fix, "the cluster overrides a key of the configuration file");
+    let fix = crate::runtime::managed::advice(&it.fix);
+    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix, "the cluster overrides a key of the configuration file");
 }
 
 impl FileKeys {

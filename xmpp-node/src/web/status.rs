@@ -19,6 +19,7 @@ use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 use super::overview::{self, Figures};
 use super::picture;
 use super::traffic::Traffic;
+use crate::runtime::managed;
 use xmpp_node_client::text::{age, milliseconds, store_text};
 
 /// The page.
@@ -42,7 +43,11 @@ pub(super) fn parts(
     now: Timestamp,
     instant: Instant,
 ) -> Markup {
-    let found = findings(status, now);
+    let mut found = findings(status, now);
+    if let Some(name) = managed::name(&managed::resource()) {
+        let translate = |it| xmpp_doctor::kubernetes::on_kubernetes(it, name);
+        found = found.into_iter().map(translate).collect();
+    }
     let members = card("members", "Cluster members", members(status));
     // Balances the length of both columns.
     let many = status.peers.len() > 2;

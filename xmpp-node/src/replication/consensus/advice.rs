@@ -4,7 +4,11 @@
 use std::io;
 
 /// Advice for a file whose content is not what the node wrote.
-pub(super) const DAMAGED: &str = "if a majority of the other members is running, save the readable stanzas with `xmpp rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`";
+pub(super) fn damaged() -> &'static str {
+    crate::runtime::managed::replace_member(
+        "if a majority of the other members is running, save the readable stanzas with `xmpp rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`",
+    )
+}
 
 /// Advice for a format that this build does not know. The data is whole, so it must stay.
 pub(super) const NEWER: &str = "was written by a newer release: run that release";

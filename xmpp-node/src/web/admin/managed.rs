@@ -3,9 +3,6 @@
 use maud::{Markup, html};
 use xmpp_web::page::with_commands;
 
-/// The operator sets this variable to the kind and name of its resource, such as `XmppCluster chat/xmpp`.
-pub(super) const VARIABLE: &str = "XMPP_MANAGED_BY";
-
 /// The warning for the dialog at `path`. `resource` is empty on a node without an operator.
 pub(super) fn warning(resource: &str, path: &str) -> Markup {
     let text = match path {

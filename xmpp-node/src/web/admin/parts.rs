@@ -165,7 +165,7 @@ pub(super) fn explanation(error: &AdminError) -> Markup {
         .split_once(": ")
         .filter(|(field, _)| !field.contains(' '));
     let message = parts.map_or(&*error.message, |(_, message)| message);
-    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(fix)) } }
+    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&crate::runtime::managed::advice(fix))) } }
 }
 
 fn sentence(text: &str) -> Markup {

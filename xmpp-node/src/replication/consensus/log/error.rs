@@ -39,7 +39,7 @@ pub enum LogError {
         unknown: Damage,
     },
     /// Bytes that had been durable have changed.
-    #[error("log segment {} is damaged at byte {offset}: {damage}; {}", path.display(), advice::DAMAGED)]
+    #[error("log segment {} is damaged at byte {offset}: {damage}; {}", path.display(), advice::damaged())]
     Damaged {
         /// The segment.
         path: PathBuf,
@@ -49,7 +49,7 @@ pub enum LogError {
         damage: Damage,
     },
     /// A segment that must exist does not.
-    #[error("log segment {} is missing; {}", path.display(), advice::DAMAGED)]
+    #[error("log segment {} is missing; {}", path.display(), advice::damaged())]
     Missing {
         /// Where it should be.
         path: PathBuf,

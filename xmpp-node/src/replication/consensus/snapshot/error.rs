@@ -19,7 +19,7 @@ pub enum StoreError {
         source: io::Error,
     },
     /// The content of the file has changed.
-    #[error("snapshot {} is damaged; {}", path.display(), advice::DAMAGED)]
+    #[error("snapshot {} is damaged; {}", path.display(), advice::damaged())]
     Damaged {
         /// The file.
         path: PathBuf,
