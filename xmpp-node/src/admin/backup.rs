@@ -1,7 +1,7 @@
 //! The routes for backups, whose bodies are not JSON: a backup is as large as the state of the
 //! cluster, so it is streamed in pieces.
 //!
-//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`PATIENCE`] for each. A caller that takes longer gets nothing
+//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`IDLE_TIMEOUT`] for each. A caller that takes longer gets nothing
 //! more.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
@@ -30,7 +30,7 @@ use super::{Control, WriteBackup, audit};
 const PIECE_BYTES: usize = 64 * 1024;
 /// Pieces that wait for the network, or for the disk.
 const PIECES: usize = 4;
-const PATIENCE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 type Piece = io::Result<Bytes>;
 
@@ -72,7 +72,7 @@ pub(crate) fn body(write: WriteBackup) -> Body {
         let mut out = BufWriter::with_capacity(PIECE_BYTES, out);
         if let Err(error) = write(&mut out) {
             tracing::warn!(%error, "the backup was not finished");
-            let _ = runtime.block_on(sender.send_timeout(Err(error), PATIENCE));
+            let _ = runtime.block_on(sender.send_timeout(Err(error), IDLE_TIMEOUT));
         }
     });
     let pieces = futures::stream::unfold(pieces, |mut pieces: mpsc::Receiver<Piece>| async move {
@@ -118,7 +118,7 @@ pub(super) async fn restore(
     });
     let mut body = body.into_data_stream();
     loop {
-        let piece = match timeout(PATIENCE, body.next()).await {
+        let piece = match timeout(IDLE_TIMEOUT, body.next()).await {
             Ok(Some(piece)) => piece.map_err(io::Error::other),
             Ok(None) => break,
             Err(_) => Err(io::ErrorKind::TimedOut.into()),
@@ -169,7 +169,7 @@ impl Write for Outgoing {
         let piece = Ok(Bytes::copy_from_slice(bytes));
         let sent = self
             .runtime
-            .block_on(self.sender.send_timeout(piece, PATIENCE));
+            .block_on(self.sender.send_timeout(piece, IDLE_TIMEOUT));
         sent.map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe))?;
         Ok(bytes.len())
     }

@@ -13,7 +13,7 @@ use crate::node::status::services::{pending, shown};
 use crate::replication::consensus::ConsensusError;
 
 /// The number of commands that are under way at the same time.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 impl Node {
     pub(super) async fn schedule_erasure(
@@ -96,7 +96,7 @@ impl Node {
         for group in [others, domains] {
             let propose = |target: Target| self.propose_erasure(command(target.clone()), target);
             let all = stream::iter(group).map(Ok);
-            all.try_for_each_concurrent(AT_ONCE, propose).await?;
+            all.try_for_each_concurrent(CONCURRENCY, propose).await?;
         }
         Ok(())
     }

@@ -6,7 +6,7 @@
 //! the caller's role. The leader's peer port requires the role of a node, and accepts no other
 //! admin requests than these.
 //!
-//! Bounds: [`MAX_BYTES`] for a request, and [`PATIENCE`] for its answer. The link bounds their number.
+//! Bounds: [`MAX_BYTES`] for a request, and [`FORWARD_TIMEOUT`] for its answer. The link bounds their number.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ const ADMIN: u8 = 32;
 /// The same as at the admin port.
 const MAX_BYTES: usize = 64 * 1024;
 /// More than any change of membership takes.
-const PATIENCE: Duration = Duration::from_secs(30);
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a member may take to learn that the leader has removed itself, and how often it looks.
 const REMOVAL: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(20);
@@ -69,7 +69,7 @@ impl Node {
             .filter(|_| leader != self.consensus.local.id)?;
         let body = Bytes::from(serde_json::to_vec(request).ok()?);
         let removes_leader = matches!(request, Request::RemoveMember { member } if self.member(member).is_ok_and(|it| it == leader));
-        let answer = match link.request(ADMIN, vec![body], PATIENCE).await {
+        let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {
             Ok(answer) => answer,
             // A leader that removes itself closes its links.
             Err(_) if removes_leader && self.sees_removed(leader).await => {

@@ -27,7 +27,7 @@ use crate::replication::consensus::ConsensusError;
 use crate::security::sealing::{self, SealingKey};
 
 /// How long a request waits for space in the journal, and how often it looks.
-const JOURNAL_PATIENCE: Duration = Duration::from_secs(30);
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
 const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room remove`), and import again";
@@ -190,7 +190,7 @@ impl Node {
 
     /// Waits until the journal is half empty. The other half is for the messages of those who chat meanwhile.
     async fn await_journal(&self) -> Result<(), AdminError> {
-        let end = Instant::now() + JOURNAL_PATIENCE;
+        let end = Instant::now() + JOURNAL_TIMEOUT;
         loop {
             let budget = store::budget(&self.streams.applied.router());
             if budget.used < budget.limit / 2 {

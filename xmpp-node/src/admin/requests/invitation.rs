@@ -23,7 +23,7 @@ use crate::security::tls::invitation::{Invitation, InvitationError};
 /// Kind of the request between nodes that revokes invitations. It has no body, and is answered with their number.
 pub(super) const REVOKE: u8 = 48;
 /// How long a member may take for that, beside its round trip.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Node {
     pub(super) async fn invite(&self, wanted: Invite) -> Result<admin::Invitation, AdminError> {
@@ -80,7 +80,7 @@ impl Node {
 
     async fn revoke_at(&self, id: u64) -> Option<u32> {
         let link = self.peers.link(id)?;
-        let answer = link.request(REVOKE, vec![Bytes::new()], PATIENCE).await;
+        let answer = link.request(REVOKE, vec![Bytes::new()], TIMEOUT).await;
         serde_json::from_slice(&answer.ok()?).ok()
     }
 
