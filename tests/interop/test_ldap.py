@@ -162,7 +162,7 @@ async def test_a_user_of_the_directory_exports_no_old_keys_and_a_password_ends_i
         assert ("stored-key" in (tmp_path / f"{name}.xml").read_text()) == has_keys
     admin(cluster, "put_user", name="dan", password="another", replace=True)
     assert "directory" not in admin(cluster, "show_user", name="dan")
-    with pytest.raises(Refused, match="nobody can log in with a password"):
+    with pytest.raises(Refused, match="password login is disabled"):
         admin(cluster, "put_user", name="nobody", password="useless", replace=True)
 
 
@@ -303,4 +303,4 @@ async def test_jitsi_takes_its_ldap_variables_over(harness: Harness, slapd: Slap
             assert [await attempt(node, "bob"), await attempt(node, "eve")] == ["success", "not-authorized"], arguments
         assert await attempt(node, "bot", "local password") == "success"
         env.write_text(env.read_text().replace("(uid=%u)", "(cn=%u)"))
-        assert "ldap.filter is not that" in subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stderr
+        assert "ldap.filter differs" in subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stderr

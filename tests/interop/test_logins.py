@@ -100,7 +100,7 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
             assert await roster(ann) == {"bob": ("Bob", ["all"])}
             hook.answers["cat"] = {"result": "yes"}
             lost = await online(node, "cat")
-            with pytest.raises(ValueError, match="locks nobody out"):
+            with pytest.raises(ValueError, match="cannot lock out"):
                 node.xmpp("user", "lock-out", "cat", "--password-file", "-", given="new")
             node.xmpp("user", "lock-out", "cat")
             await lost.error()

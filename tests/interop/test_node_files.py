@@ -125,7 +125,7 @@ async def test_a_reload_names_the_changed_settings_that_it_has_not_taken_up(harn
         assert "limits.conections" in node.xmpp("reload")["unknown"]
         for line in ("max_depth = 0", "max_depth = 'deep'"):
             file.write_text(good + line)
-            with pytest.raises(ValueError, match="would not start again.*limits.max_depth"):
+            with pytest.raises(ValueError, match="would fail to restart.*limits.max_depth"):
                 node.xmpp("reload")
 
 

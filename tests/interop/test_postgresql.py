@@ -178,7 +178,7 @@ async def restored_is_equal(cluster: StoreCluster, server: Postgres | None, user
             *found, (_, last) = await rows(await twin.login(bob, host))
             assert len(found) >= len(before) and found == after[: len(found)] and last == "only in the twin"
         if server:
-            with pytest.raises(ValueError, match="has the store of another cluster, original"):
+            with pytest.raises(ValueError, match="contains the store of another cluster, original"):
                 move(twin, server)
             assert stored(server, "twin") == 0
 

@@ -201,7 +201,7 @@ def deployment(hosts):
         xmpp(third, f"callbridge add-secret {name}", given=wrong + "\n")
     hosts.become(third, "disable", "cluster enable", "enable")
     refused = hosts.try_xmpp(third, f"cluster join {second.address}")
-    assert refused.returncode == 1 and "secret of bridge cb3" in refused.stderr, refused
+    assert refused.returncode == 1 and "secret for bridge cb3" in refused.stderr, refused
     assert "cb1" not in refused.stderr and "cb2" not in refused.stderr, refused.stderr
     assert not any(secret in refused.stderr for secret in hosts.secrets.values())
     assert [peer["name"] for peer in hosts.status(first)["peers"]] == ["xmpp2"], "it was not taken in"

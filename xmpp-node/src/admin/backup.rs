@@ -56,7 +56,7 @@ pub(crate) async fn begin(
 ) -> Result<WriteBackup, AdminError> {
     permitted("backup", caller)?;
     let write = control.backup().await?;
-    tracing::info!(%caller, uid = caller.uid(), "a backup is being made");
+    tracing::info!(%caller, uid = caller.uid(), "backup started");
     Ok(write)
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn body(write: WriteBackup) -> Body {
         };
         let mut out = BufWriter::with_capacity(PIECE_BYTES, out);
         if let Err(error) = write(&mut out) {
-            tracing::warn!(%error, "the backup was not finished");
+            tracing::warn!(%error, "the backup did not complete");
             let _ = runtime.block_on(sender.send_timeout(Err(error), IDLE_TIMEOUT));
         }
     });
@@ -102,7 +102,7 @@ pub(super) async fn restore(
         Ok(Query(options)) => options.id,
         Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
     };
-    tracing::info!(%caller, uid = caller.uid(), "a backup is to be restored");
+    tracing::info!(%caller, uid = caller.uid(), "restore requested");
     let (sender, pieces) = mpsc::channel(PIECES);
     let input = Incoming {
         pieces,
@@ -154,7 +154,7 @@ fn permitted(name: &str, caller: &Caller) -> Result<(), AdminError> {
     Err(forbidden(
         caller,
         name,
-        "use a certificate of the role admin, operator or backup",
+        "use a certificate with the role admin, operator or backup",
     ))
 }
 

@@ -98,7 +98,8 @@ impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static, Address: Send> Welcome
 
     async fn welcome(&self, io: Io, _: Address) -> io::Result<(Self::Stream, Caller)> {
         let config = self.0.admin_server();
-        let config = config.ok_or_else(|| io::Error::other("no certificate opens this port"))?;
+        let config =
+            config.ok_or_else(|| io::Error::other("the admin port has no TLS configuration"))?;
         let stream = TlsAcceptor::from(config).accept(io).await?;
         let identity = PeerIdentity::of_peer(stream.get_ref().1.peer_certificates());
         let identity = identity.map_err(io::Error::other)?;

@@ -396,16 +396,16 @@ impl Node {
                 if !faults.is_empty() {
                     return Err(
                         AdminError::new(ErrorCode::Invalid, faults.join("; ")).with_fix(
-                            "mend the files and reload again; what was in force stays in force",
+                            "fix the files and reload again; the previous certificates remain in use",
                         ),
                     );
                 }
                 let reloaded = self.settings.changed_keys().map_err(|error| {
                     let text = format!(
-                        "certificates are up to date, but the node would not start again: {error}"
+                        "certificates are up to date, but the node would fail to restart: {error}"
                     );
                     AdminError::new(ErrorCode::Invalid, text)
-                        .with_fix("mend the configuration file; what was in force stays in force")
+                        .with_fix("fix the configuration file; the previous settings remain in use")
                 })?;
                 return Ok(self.with_overridden_keys(reloaded).into());
             }
@@ -418,9 +418,11 @@ impl Node {
         if let Some(known) = known.filter(|known| known != cluster_id) {
             return Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("cluster_id: this node belongs to cluster {known} for life"),
+                format!("cluster_id: this node permanently belongs to cluster {known}"),
             )
-            .with_fix("start it with an empty directory to make it part of another cluster"));
+            .with_fix(
+                "to add the node to another cluster, start it with an empty data directory",
+            ));
         }
         if !self.consensus.members().is_empty() {
             return Err(failure(self, ConsensusError::AlreadyInitialized));
@@ -445,9 +447,9 @@ impl Node {
             let reached = self.consensus.reach(&address.to_string()).await;
             reached.map_err(|error| match error {
                 ConsensusError::UnknownMember => {
-                    let text = format!("the node at {address} is no member of this cluster");
+                    let text = format!("the node at {address} is not a member of this cluster");
                     AdminError::new(ErrorCode::UnknownMember, text)
-                        .with_fix("xmpp cluster status -o wide names the members")
+                        .with_fix("list the members with `xmpp cluster status -o wide`")
                 }
                 error => failure(self, error),
             })?;
@@ -499,7 +501,7 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::UnknownMember => ErrorCode::UnknownMember,
         ConsensusError::LastMember => {
             return AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "`xmpp rescue <file>` saves its stanzas, then `xmpp reset` on its host makes it a new node; in a pod, delete the XmppCluster",
+                "save the node's stanzas with `xmpp rescue <file>`, then run `xmpp reset` on its host; in a pod, delete the XmppCluster with `kubectl delete`",
             );
         }
         ConsensusError::TooManyMembers
@@ -510,12 +512,12 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::Timeout => ErrorCode::Timeout,
         ConsensusError::Unreachable(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "name a member that runs, by an address that leads to it from here; the TCP port of that address must be open",
+                "specify the address of a running member that is reachable from this node, and check that its TCP port is open",
             );
         }
         ConsensusError::Untrusted(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "the port is open, but the two nodes do not trust each other: put the certificates of both into the bundle of both (`xmpp cluster trust`), or have both issued by one CA (`peer.ca`)",
+                "the port is open, but the two nodes do not trust each other: add both certificates to the trust bundle of each node (`xmpp cluster trust`), or issue both from the same CA (`peer.ca`)",
             );
         }
         ConsensusError::NoSuccessor => ErrorCode::Unavailable,

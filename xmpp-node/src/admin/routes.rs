@@ -66,7 +66,7 @@ async fn request(
 async fn unknown() -> HttpResponse {
     let error = AdminError::new(
         ErrorCode::UnknownRequest,
-        "no such path, or not by this method",
+        "unknown path, or unsupported method for this path",
     );
     answer(Err(error.with_fix(
         "POST /v1/<request> with a JSON object, or GET /v1/status",
@@ -94,7 +94,7 @@ pub(crate) async fn fulfil(
             false => Err(forbidden(
                 &caller,
                 name,
-                "use a certificate of the role admin or operator",
+                "use a certificate with the role admin or operator",
             )),
         };
         // Other failures, such as a timeout, can leave a part of the change in force.
@@ -122,10 +122,10 @@ pub(crate) async fn fulfil(
         Ok(Ok(outcome)) => outcome,
         Ok(Err(error)) => Err(AdminError::new(ErrorCode::Internal, error.to_string())),
         Err(_) => {
-            let message = format!("{name} was not done within {} s", REQUEST_TIMEOUT.as_secs());
-            tracing::info!(request = name, caller = %shown, uid, "admin request not done in time");
+            let message = format!("{name} timed out after {} s", REQUEST_TIMEOUT.as_secs());
+            tracing::info!(request = name, caller = %shown, uid, "admin request timed out");
             Err(AdminError::new(ErrorCode::Timeout, message)
-                .with_fix("look at the status before asking again: it may still be done"))
+                .with_fix("the request may still complete; check the status before you retry"))
         }
     }
 }
@@ -145,7 +145,7 @@ fn may_change(caller: &Caller, request: &Request) -> bool {
 pub(super) fn forbidden(caller: &Caller, request: &str, fix: &str) -> AdminError {
     AdminError::new(
         ErrorCode::Forbidden,
-        format!("{caller} may not ask for {request}"),
+        format!("{caller} does not have permission for {request}"),
     )
     .with_fix(fix)
 }
@@ -156,7 +156,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
     if !Request::NAMES.contains(&name) {
         let error = AdminError::new(
             ErrorCode::UnknownRequest,
-            format!("no request is named {name:?}"),
+            format!("unknown request {name:?}"),
         );
         return Err(error.with_fix(format!("one of: {}", Request::NAMES.join(", "))));
     }
@@ -167,12 +167,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
     };
     let body = timeout(BODY_TIMEOUT, to_bytes(body, most))
         .await
-        .map_err(|_| {
-            AdminError::new(
-                ErrorCode::Timeout,
-                "the body of the request did not come in time",
-            )
-        })?
+        .map_err(|_| AdminError::new(ErrorCode::Timeout, "timed out reading the request body"))?
         .map_err(|_| {
             invalid(format!(
                 "the body cannot be read, or is larger than {most} bytes"
@@ -197,7 +192,7 @@ pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
         serde_json::from_str(fields).map_err(|error| not_json(error.to_string()))?;
     if !fields.starts_with('{') {
         return Err(invalid(format!(
-            "the body must be an object: the fields of {name}"
+            "the body must be an object with the fields of {name}"
         )));
     }
     // Parsed directly: a map in between would silently take the last of two equal keys.
@@ -228,7 +223,7 @@ fn field_fault(path: &str, error: &str) -> String {
         return in_object(&named(rest), "is missing");
     }
     if let Some(rest) = error.strip_prefix("duplicate field `") {
-        return in_object(&named(rest), "is there twice");
+        return in_object(&named(rest), "is listed twice");
     }
     if let Some(rest) = error.strip_prefix("unknown field `") {
         let expected = rest.split_once("`, ").map_or("", |(_, expected)| expected);
@@ -261,7 +256,7 @@ mod tests {
     fn a_fault_names_the_whole_way_to_its_field_first() {
         for (path, error, fault) in [
             ("", "missing field `on`", "on: is missing"),
-            ("on", "duplicate field `on`", "on: is there twice"),
+            ("on", "duplicate field `on`", "on: is listed twice"),
             ("member", "missing field `ber`", "member.ber: is missing"),
             ("member.id", "missing field `id`", "member.id: is missing"),
             (

@@ -192,8 +192,8 @@ async fn curl_may_get_the_status_and_post_nothing_for_a_request_without_fields()
 async fn what_makes_no_sense_is_refused_with_its_reason() {
     let server = OnSocket::start().await;
     for (path, body, status, reason) in [
-        ("/v1/explode", "{}", 404, "no request is named"),
-        ("/v2/status", "{}", 404, "no such path"),
+        ("/v1/explode", "{}", 404, "unknown request"),
+        ("/v2/status", "{}", 404, "unknown path"),
         ("/v1/drain", "{", 400, "not JSON"),
         ("/v1/drain", "{},\"reload\":{}", 400, "not JSON"),
         ("/v1/drain", "{}", 400, r#":"on: is missing"#),
@@ -203,7 +203,7 @@ async fn what_makes_no_sense_is_refused_with_its_reason() {
             "/v1/drain",
             r#"{"on":true,"on":false}"#,
             400,
-            r#":"on: is there twice"#,
+            r#":"on: is listed twice"#,
         ),
         (
             "/v1/drain",

@@ -125,7 +125,7 @@ impl Node {
         let contact = &self.streams.contact;
         let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
-            unavailable("this node has no contact with a leader and its quorum")
+            unavailable("this node has no contact with a leader that has a quorum")
                 .with_fix("`xmpp cluster status` shows the unreachable members; if a majority is permanently lost, run `xmpp cluster recover`")
         })?;
         let key = self.streams.sealing.load_full();

@@ -41,7 +41,7 @@ pub enum SealingError {
     #[error("the secret cannot be decrypted with this cluster's sealing key")]
     DoesNotOpen,
     /// The system gave no random numbers.
-    #[error("the system gave no random numbers")]
+    #[error("the system's random number generator failed")]
     Random,
 }
 

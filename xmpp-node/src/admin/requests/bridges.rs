@@ -22,7 +22,7 @@ impl Node {
             None => Ok(domain),
             Some(_) => Err(AdminError::new(
                 ErrorCode::Invalid,
-                format!("name: {domain} is no DNS name of at most 253 bytes"),
+                format!("name: {domain} is not a valid DNS name of at most 253 bytes"),
             )
             .with_fix("give the bridge a shorter name")),
         }
@@ -243,35 +243,35 @@ impl Node {
         match self.consensus.configure(command).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::BridgeExists,
-                format!("name: there is a bridge {bridge} already"),
+                format!("name: bridge {bridge} already exists"),
             )
             .with_fix("rotate its secret instead, or remove it first")),
             Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("name: the chat rooms have the name {bridge}"),
+                format!("name: the room service already uses the name {bridge}"),
             )
-            .with_fix("choose another one, or move the rooms with `xmpp room serve`")),
+            .with_fix("move the rooms with `xmpp room serve`; or choose another name")),
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_bridge(bridge))
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
                 ErrorCode::Unavailable,
-                "name: the cluster has as many bridges as it may have",
+                "name: the cluster has the maximum number of bridges",
             )
-            .with_fix("remove one that is not needed")),
+            .with_fix("remove an unused bridge")),
             Err(ConsensusError::Refused(ConfigureError::Rotating)) => Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("name: bridge {bridge} has two valid secrets already"),
+                format!("name: bridge {bridge} already has two valid secrets"),
             )
-            .with_fix("give its component the newer one and retire the older, then rotate again")),
+            .with_fix("configure the component with the newer secret, retire the older secret, then rotate again")),
             Err(ConsensusError::Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
                 ErrorCode::Invalid,
                 format!("generation: bridge {bridge} has no secret of that generation"),
             )
-            .with_fix("list the bridge's secrets: each shows its generation")),
+            .with_fix("list the bridge's secrets to see their generations")),
             Err(ConsensusError::Refused(ConfigureError::Newest)) => Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("generation: it is the newest secret of bridge {bridge}, which stays"),
+                format!("generation: the newest secret of bridge {bridge} cannot be retired"),
             )
             .with_fix("rotate first, or remove the bridge")),
             other => other.map_err(|error| failure(self, error)),
@@ -293,9 +293,9 @@ fn shown(limits: router::BridgeLimits) -> BridgeLimits {
 pub(super) fn not_initialized() -> AdminError {
     AdminError::new(
         ErrorCode::NotInitialized,
-        "this node belongs to no cluster yet",
+        "this node is not in a cluster yet",
     )
     .with_fix(
-        "`xmpp cluster initialize` on the first node, `xmpp cluster join <address>` on the others",
+        "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <address>` on the others",
     )
 }

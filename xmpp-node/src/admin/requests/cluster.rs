@@ -79,9 +79,9 @@ impl Node {
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
                 ErrorCode::Conflict,
-                "more waits in queues than the new limit allows",
+                "the queues hold more data than the new limit allows",
             )
-            .with_fix("try again when the recipients have taken it, or choose a higher value"),
+            .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
             error => self.level_failure(error, Level::V0_3),
         })
     }
@@ -97,7 +97,7 @@ fn require_known<'a>(
             ErrorCode::Invalid,
             format!("{field}: {name:?} is unknown"),
         )
-        .with_fix(format!("take one of {}", known.join(", ")))),
+        .with_fix(format!("use one of {}", known.join(", ")))),
         None => Ok(()),
     }
 }

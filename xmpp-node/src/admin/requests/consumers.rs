@@ -100,7 +100,7 @@ fn non_empty(creator: &str, rooms: Vec<String>) -> Result<Vec<String>, AdminErro
         false => Ok(rooms),
         true => Err(not_found(
             format!("creator: no room was created by {creator}"),
-            "give the whole address; `xmpp abuse top` shows the creators of most rooms",
+            "specify the complete address; `xmpp abuse top` shows who created the most rooms",
         )),
     }
 }

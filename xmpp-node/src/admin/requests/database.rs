@@ -86,7 +86,7 @@ impl Node {
                     .map_err(|error| refused(ErrorCode::Invalid, error))?;
                 let owner = database.owner().map_err(|error| {
                 refused(ErrorCode::Conflict, error).with_fix(
-                    "correct the URL or the CA; the database must exist, be reached from each node, and let this user create tables",
+                    "check the URL and the CA; the database must exist and be reachable from every node, and the user needs permission to create tables",
                 )
             })?;
                 // Two URLs with one place can lead to different schemas.
@@ -118,11 +118,11 @@ impl Node {
         };
         backend.towards(server, &owner, is_awaited.then_some(&place)).map_err(|Foreign| {
             let text = match owner.cluster == self.streams.applied.router().cluster() {
-                true => format!("has the store of another cluster with the id {}, or an earlier one of this cluster", owner.cluster),
-                false => format!("has the store of another cluster, {}", owner.cluster),
+                true => format!("contains the store of another cluster with the id {}, or an earlier store of this cluster", owner.cluster),
+                false => format!("contains the store of another cluster, {}", owner.cluster),
             };
             AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {place} {text}")).with_fix(
-                "name this cluster's database, or create a new one; leave this one as it is, since it may be the only copy of those rows",
+                "specify this cluster's database, or create a new one; do not modify the rejected database, because it may hold the only copy of its data",
             )
         })
     }

@@ -26,11 +26,11 @@ impl Node {
         let missing = match &sender {
             Some(sender) => not_found(
                 format!("from: {user} has no offline message from {sender}"),
-                "give the whole address of the sender, or its domain",
+                "specify the sender's complete address or domain",
             ),
             None => not_found(
                 format!("name: {user} has no offline messages"),
-                "`xmpp user list` shows for whom messages wait",
+                "`xmpp user list` shows which users have offline messages",
             ),
         };
         let find = || async { Ok((user.clone(), Object::OfflineMessages(sender.clone()), ())) };
@@ -71,8 +71,8 @@ impl Node {
         match self.streams.store.query(cursor, query).await {
             Ok(page) => Ok(page),
             Err(Failure::NotFound) => Ok(Page { is_complete: true, ..Page::default() }),
-            Err(Failure::Unavailable) => Err(AdminError::new(ErrorCode::Unavailable, "no store has answered in time")
-                .with_fix("check `xmpp store show`, and try again; in a large archive, limit a search by its time")),
+            Err(Failure::Unavailable) => Err(AdminError::new(ErrorCode::Unavailable, "the store query timed out")
+                .with_fix("check `xmpp store show`, and try again; in a large archive, search a shorter time range")),
         }
     }
 }

@@ -23,7 +23,7 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("domain: {domain} has no directory"),
             )
-            .with_fix("`xmpp domain set --help` lists the options for one")
+            .with_fix("`xmpp domain set --help` lists the directory options")
         })?;
         Ok(directory.try_out_in_use().await)
     }

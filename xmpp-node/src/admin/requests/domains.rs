@@ -48,7 +48,7 @@ impl Node {
         for part in keep {
             match part {
                 DomainPart::Tokens if has_file_tokens && !stays_with_file => {
-                    return Err(invalid("tokens: these settings replace [clients.token] of the nodes' files, whose keys cannot be kept".to_owned()).with_fix("name the keys of the tokens again, or remove the tokens"));
+                    return Err(invalid("tokens: these settings replace [clients.token] in the node configuration, and cannot reuse its keys".to_owned()).with_fix("specify the token keys again, or disable token login"));
                 }
                 DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
                 DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
@@ -60,7 +60,7 @@ impl Node {
         let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
         if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
             return Err(invalid(
-                "passwords: nobody could log in: allow passwords, anonymous users, tokens or a directory"
+                "passwords: the domain would have no login method: enable passwords, anonymous users, tokens or a directory"
                     .to_owned(),
             ));
         }
@@ -112,9 +112,9 @@ impl Node {
             ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
             ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
                 ErrorCode::Conflict,
-                format!("name: the cluster has {MAX_DOMAINS} domains"),
+                format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
             )
-            .with_fix("remove one that nobody needs"),
+            .with_fix("remove an unused domain"),
             error => self.level_failure(error, Level::V0_3),
         })
     }
@@ -133,7 +133,7 @@ impl Node {
             users.map(|(local, _)| format!("{local}@{name}")).collect()
         };
         let has_users = |count: &str| {
-            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix("remove them first, or ask for their removal with the domain: they lose all that they have")
+            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix("remove the users first, or remove them together with the domain; this erases all their data")
         };
         if !users.is_empty() && !with_users {
             return Err(has_users(&format!("{} users", users.len())));
@@ -170,14 +170,14 @@ impl Node {
             {
                 Err(AdminError::new(
                     ErrorCode::Conflict,
-                    format!("name: {name} is the first domain, which stays"),
+                    format!("name: {name} is the first domain and cannot be removed"),
                 )
-                .with_fix("the nodes' files have its settings"))
+                .with_fix("the first domain is defined in the node configuration"))
             }
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_domain(name)),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => {
-                Err(has_users("got new users meanwhile")
-                    .with_fix("ask again; if a directory adds them, take it from the domain first"))
+                Err(has_users("gained new users during the removal")
+                    .with_fix("try again; if a directory adds the users, remove the directory from the domain first"))
             }
             other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
         }
@@ -221,6 +221,6 @@ impl Node {
 
 /// The error for a domain that something else has.
 pub(super) fn taken(field: &str, domain: &str) -> AdminError {
-    let text = format!("{field}: users, a bridge or another service have {domain} already");
+    let text = format!("{field}: {domain} is already in use by users, a bridge or another service");
     AdminError::new(ErrorCode::Conflict, text).with_fix("choose another domain; `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list` show those in use")
 }

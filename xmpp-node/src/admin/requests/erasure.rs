@@ -25,7 +25,7 @@ impl Node {
         for target in &targets {
             match target {
                 Target::Domain(name) if *name == self.settings.domain => {
-                    let text = format!("targets: {name} is the first domain, which stays");
+                    let text = format!("targets: {name} is the first domain and cannot be erased");
                     return Err(AdminError::new(ErrorCode::Conflict, text));
                 }
                 Target::Domain(name) | Target::RoomService(name) => {
@@ -63,7 +63,7 @@ impl Node {
         }
         let text = format!("{field}: {domain} is out of service, and its erasure is pending");
         Err(AdminError::new(ErrorCode::Conflict, text)
-            .with_fix("`xmpp erasure list` shows it, and `xmpp erasure cancel` puts it back"))
+            .with_fix("see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`"))
     }
 
     async fn erase_targets(&self, mut targets: Vec<Target>) -> Result<(), AdminError> {
@@ -111,11 +111,11 @@ impl Node {
             // It is as the caller wants it, perhaps by an earlier attempt.
             Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => conflict(
-                "the domain has users whose erasure is not pending",
+                "the domain has users who are not scheduled for erasure",
                 "schedule their erasure too, or remove them",
             ),
             Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
-                "the maximum number of room services is pending",
+                "the maximum number of room services is already scheduled for erasure",
                 "erase some of them with `xmpp erasure now`",
             ),
             Err(error) => Err(self.level_failure(error, Level::V0_4)),

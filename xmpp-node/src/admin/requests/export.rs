@@ -30,9 +30,9 @@ impl Node {
         let unknown = || {
             AdminError::new(
                 ErrorCode::UnknownUser,
-                format!("owner: there is no user and no room {jid}"),
+                format!("owner: there is no user or room {jid}"),
             )
-            .with_fix("give a whole address of `xmpp user list` or `xmpp room list`")
+            .with_fix("specify a complete address from `xmpp user list` or `xmpp room list`")
         };
         let owner = jid.entity().ok_or_else(unknown)?;
         let (row, given) = match after.map(|it| (it.parse::<RowId>(), it.parse::<usize>())) {
@@ -42,7 +42,7 @@ impl Node {
             Some(_) => {
                 return Err(AdminError::new(
                     ErrorCode::Invalid,
-                    "after: is not the `next` of a page",
+                    "after: must be the `next` value of the previous page",
                 ));
             }
         };
@@ -230,6 +230,6 @@ impl Node {
 }
 
 fn no_store() -> AdminError {
-    AdminError::new(ErrorCode::Unavailable, "owner: no store answers")
-        .with_fix("look at `xmpp store show`, and ask again")
+    AdminError::new(ErrorCode::Unavailable, "owner: no store is available")
+        .with_fix("check `xmpp store show`, and try again")
 }

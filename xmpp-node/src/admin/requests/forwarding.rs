@@ -76,13 +76,13 @@ impl Node {
                 return Some(Ok(Response::Done {}));
             }
             Err(error) => {
-                let text = format!("the leader was asked and gave no answer: {error}");
+                let text = format!("the leader did not respond to the forwarded request: {error}");
                 return Some(Err(AdminError::new(ErrorCode::Timeout, text)
-                    .with_fix("look at the status, then ask again")));
+                    .with_fix("check `xmpp status`, and try again")));
             }
         };
         let unreadable =
-            || AdminError::new(ErrorCode::Internal, "the leader's answer is unreadable");
+            || AdminError::new(ErrorCode::Internal, "the leader's response is invalid");
         let result: Result<Value, AdminError> =
             serde_json::from_slice(&answer).unwrap_or_else(|_| Err(unreadable()));
         Some(result.and_then(|value| request.read_response(value).map_err(|_| unreadable())))

@@ -30,7 +30,7 @@ use crate::security::sealing::{self, SealingKey};
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
-const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room remove`), and import again";
+const OTHER_ROOM: &str = "a room with this name already exists and does not come from an import: remove it (`xmpp room remove`), and import again";
 
 /// Derives and seals the credentials of imported users.
 struct Passwords {
@@ -41,9 +41,9 @@ struct Passwords {
 impl Secrets for Passwords {
     fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str> {
         let prepared = passwords::prepared(password).filter(|it| !it.is_empty());
-        let prepared = prepared
-            .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
-        let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
+        let prepared =
+            prepared.ok_or("the password is empty or contains prohibited characters (RFC 4013)")?;
+        let salt = || sealing::random().map_err(|_| "the system's random number generator failed");
         let salts = [salt()?, salt()?];
         Ok((!self.dry_run).then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
     }
@@ -168,16 +168,16 @@ impl Node {
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,
                 (Kind::User, ConfigureError::Full) => {
-                    "the cluster has as many users as clients.users allows: raise it, and import again"
+                    "the cluster has the maximum number of users: raise clients.users, and import again"
                 }
                 (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
                     return Err(again(
-                        "another import writes to the same archive, or the journal is full",
+                        "another import is writing to the same archive, or the journal is full",
                     ));
                 }
                 (Kind::Part(bounds), ConfigureError::Full) => bounds,
                 (_, ConfigureError::Exists) => OTHER_ROOM,
-                _ => "its user or room does not exist here",
+                _ => "the user or room does not exist in this cluster",
             };
             done.left_out.push(LeftOut {
                 record: *record,
@@ -197,7 +197,7 @@ impl Node {
                 return Ok(());
             }
             if Instant::now() >= end {
-                return Err(again("the stores take no records"));
+                return Err(again("the stores are not accepting writes"));
             }
             sleep(LOOK).await;
         }
@@ -259,7 +259,7 @@ impl Node {
                     groups.extend(ids.chunks(ids.len().div_ceil(2)))
                 }
                 Err(Failure::NotFound) => {}
-                Err(Failure::Unavailable) => return Err(again("no store answers")),
+                Err(Failure::Unavailable) => return Err(again("no store is available")),
             }
         }
         messages.retain(|it| seen.contains(&it.row_id()));
@@ -310,31 +310,32 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 const fn bounds(part: &Part) -> &'static str {
     match part {
         Part::Room(_) => {
-            "there are 10000 rooms, or the budget of muc is used up (`xmpp cluster limits`)"
+            "the cluster has the maximum of 10000 rooms, or the muc budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Groups(_) => {
-            "only shared groups are left out: one has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
+            "imported without shared groups: a group has the maximum of 1000 members, or the shared_roster budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Contacts(_) => {
-            "not all fit: the roster has 1000 contacts, or the budget of roster is used up (`xmpp cluster limits`)"
+            "partly imported: the roster has the maximum of 1000 contacts, or the roster budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Blocked(_) => {
-            "the user blocks 1000 addresses, or the budget of blocking is used up (`xmpp cluster limits`)"
+            "the block list has the maximum of 1000 addresses, or the blocking budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Private(_) => {
-            "private storage has 100 elements or 128 KiB, or the budget of private_xml or pep is used up (`xmpp cluster limits`)"
+            "private storage has the maximum of 100 elements or 128 KiB, or the private_xml or pep budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Vcard(_) | Part::Node(_) => {
-            "not all fit: the user stores as much as it may, or the budget of pep is used up (`xmpp cluster limits`)"
+            "partly imported: the user's storage quota or the pep budget is exhausted (`xmpp cluster limits`)"
         }
         Part::Waiting(_) => {
-            "not all fit: the queue of the user is full, or half of state_bytes is used (`xmpp cluster limits`)"
+            "partly imported: the user's offline queue is full, or half of state_bytes is in use (`xmpp cluster limits`)"
         }
-        Part::ArchivePreferences(_) => "the budget of archive is used up (`xmpp cluster limits`)",
+        Part::ArchivePreferences(_) => "the archive budget is exhausted (`xmpp cluster limits`)",
     }
 }
 
 fn again(why: &str) -> AdminError {
-    AdminError::new(ErrorCode::Unavailable, format!("records: {why}"))
-        .with_fix("look at `xmpp store show`, and ask again: nothing is imported twice")
+    AdminError::new(ErrorCode::Unavailable, format!("records: {why}")).with_fix(
+        "check `xmpp store show`, and try again; repeating an import creates no duplicates",
+    )
 }

@@ -113,7 +113,7 @@ impl Node {
         if name == self.settings.name || self.status().peers.iter().any(is_taken) {
             let text = format!("a running member has the name {name}");
             return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("give this node another name, by --name"));
+                .with_fix("choose another name for this node with --name"));
         }
         let domain = self.settings.domain.clone();
         let passwords = self.settings.web.as_ref().map(|it| it.passwords.clone());
@@ -145,16 +145,16 @@ impl Node {
     ) -> Result<T, AdminError> {
         let dir = self.settings.tls.ca_dir().map(Path::to_owned);
         let dir = dir.ok_or_else(|| {
-            let text = "this node has no CA, since neither `xmpp init` nor `xmpp join` has set it up";
+            let text = "this node has no CA, because it was not set up with `xmpp init` or `xmpp join`";
             AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "give the new host a certificate as you did for this one, then run `xmpp cluster join <address>` there",
+                "issue a certificate for the new host as you did for this node, then run `xmpp cluster join <address>` on the new host",
             )
         })?;
         let done = spawn_blocking(move || work(Authorities::read(&dir)?)).await;
         let done = done.map_err(|error| internal(&error))?;
         done.map_err(|error| {
             internal(&error).with_fix(
-                "copy the files internal-ca.* and domain-ca.* from another member, or invite there",
+                "copy the files internal-ca.* and domain-ca.* from another member, or run `xmpp invite` on that member",
             )
         })
     }

@@ -130,12 +130,12 @@ impl Node {
             old.filter(|it| (&it.domain, &it.conferences) != (&site.domain, &site.conferences))
         {
             let text = format!(
-                "domain: Jitsi is set up at {}, with conferences at {}, and a cluster serves one installation",
+                "domain: Jitsi is set up at {}, with conferences at {}; a cluster supports only one Jitsi installation",
                 old.domain, old.conferences
             );
             return conflict(
                 text,
-                "`xmpp jitsi remove` ends its conferences and makes room for other names",
+                "to use other domains, first run `xmpp jitsi remove`, which ends all conferences",
             );
         }
         let has_rooms = |name: &str| router.room_services().any(|it| it.domain == name);
@@ -164,9 +164,9 @@ impl Node {
             if has_passwords && !new.passwords && has_users(&router, name) {
                 return conflict(
                     format!(
-                        "domain: {name} has users with passwords, who could not log in any more"
+                        "domain: {name} has users with passwords, who would no longer be able to log in"
                     ),
-                    "give Jitsi a domain of its own, such as meet.jitsi, or remove these users",
+                    "use a separate domain for Jitsi, such as meet.jitsi, or remove these users",
                 );
             }
             if let Some(what) =
@@ -174,7 +174,7 @@ impl Node {
             {
                 return conflict(
                     format!("domain: {name} has a directory, {what}"),
-                    "give Jitsi a domain of its own, such as meet.jitsi, or make the two equal: `xmpp domain set` changes that of the domain",
+                    "use a separate domain for Jitsi, such as meet.jitsi, or give the domain the same directory settings with `xmpp domain set`",
                 );
             }
         }

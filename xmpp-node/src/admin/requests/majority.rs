@@ -20,7 +20,7 @@ impl Node {
         if !others.remove(&id) {
             return Decision {
                 allowed: true,
-                reason: format!("{name} does not vote"),
+                reason: format!("{name} is not a voter"),
             };
         }
         let status = self.examined(&others).await;
@@ -44,12 +44,13 @@ impl Node {
         }
         let status = self.examined(voters).await;
         majority(&status, voters).map_err(|text| {
-            AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("repair or remove these members first; `xmpp doctor` says how")
+            AdminError::new(ErrorCode::Unavailable, text).with_fix(
+                "repair or remove these members first; run `xmpp doctor` for instructions",
+            )
         })?;
         stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("wait until these stores are filled; `xmpp store show` on each member shows how far it is")
+                .with_fix("wait until these stores have caught up; `xmpp store show` on each member shows the progress")
         })
     }
 
@@ -65,7 +66,7 @@ impl Node {
         let verdict = to.map_or(Ok(()), |to| successor(&status, &others, to));
         verdict.map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("name another member, or none; `xmpp doctor` says how to repair this one")
+                .with_fix("specify another member, or omit the name; run `xmpp doctor` for repair instructions")
         })
     }
 
@@ -135,13 +136,15 @@ fn restart(
         return Err(why);
     }
     if !has_contact {
-        return Err("this node has no contact with a leader and its quorum".to_owned());
+        return Err("this node has no contact with a leader that has a quorum".to_owned());
     }
     if status.leader.as_ref().is_some_and(|it| it.name == name) && !others.is_empty() {
-        return Err(format!("{name} leads: transfer leadership first"));
+        return Err(format!("{name} is the leader: transfer leadership first"));
     }
     Ok(match others.len() + 1 {
-        all @ ..3 => format!("the cluster has {all} voter(s) and is down while {name} restarts"),
+        all @ ..3 => {
+            format!("the cluster has {all} voter(s) and would be unavailable while {name} restarts")
+        }
         _ => "all other voters are reachable and have caught up".to_owned(),
     })
 }
@@ -167,7 +170,7 @@ fn successor(status: &NodeStatus, followers: &BTreeSet<u64>, to: u64) -> Result<
     let none_is_ready = missing(status, followers).len() == followers.len();
     match missing(status, &BTreeSet::from([to])).pop() {
         Some((_, Some(health))) if none_is_ready && health.hanging().is_none() => Ok(()),
-        Some((why, _)) => Err(format!("leadership stays where it is: {why}")),
+        Some((why, _)) => Err(format!("leadership was not transferred: {why}")),
         None => Ok(()),
     }
 }

@@ -46,7 +46,7 @@ impl Node {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!(
-                    "domain: {domain} is the XMPP domain, or that of a bridge or of another service"
+                    "domain: {domain} is already in use as the XMPP domain, or by a bridge or another service"
                 ),
             )
             .with_fix("choose another domain, such as conference.<domain>, or remove the bridge")),
@@ -183,9 +183,8 @@ impl Node {
                         "this request needs level {needed} of the cluster, which has level {level}"
                     ),
                 };
-                AdminError::new(ErrorCode::Conflict, text).with_fix(
-                    "`xmpp cluster level` shows what it waits for, and `xmpp cluster level raise` raises it",
-                )
+                AdminError::new(ErrorCode::Conflict, text)
+                    .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`")
             }
             error => failure(self, error),
         }
@@ -200,7 +199,7 @@ impl Node {
             });
         let local = Jid::localpart(local).map_err(|error| {
             AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
-                .with_fix("a name has no blanks; the title of a room can have any text")
+                .with_fix("a room name cannot contain spaces; use the room's title for free text")
         })?;
         let router = self.streams.applied.router();
         match domain.filter(|it| {
@@ -275,8 +274,9 @@ fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
 pub(super) fn normalised(field: &str, text: &str) -> Result<Jid, AdminError> {
     let address = Jid::parse(text).ok().filter(Jid::is_bare);
     address.ok_or_else(|| {
-        let text = format!("{field}: {text:?} is no address without a resource");
-        AdminError::new(ErrorCode::Invalid, text).with_fix("write it like focus@example.test")
+        let text = format!("{field}: {text:?} is not a bare JID (an address without a resource)");
+        AdminError::new(ErrorCode::Invalid, text)
+            .with_fix("use an address such as focus@example.test")
     })
 }
 

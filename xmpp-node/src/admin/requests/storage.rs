@@ -43,7 +43,7 @@ impl Node {
             write(out)?;
             // A full disk is a good reason for a backup, and must not make it fail.
             if let Err(error) = std::fs::write(&file, format!("{cluster} {}\n", made.unix_ms())) {
-                tracing::warn!(%error, file = %file.display(), "the time of the backup was not noted");
+                tracing::warn!(%error, file = %file.display(), "cannot record the time of the backup");
             }
             Ok(())
         }))

@@ -27,13 +27,13 @@ impl Node {
         let Some(status) = status.filter(|it| it.state == StoreState::Gap || is_left(it)) else {
             return Err(
                 AdminError::new(ErrorCode::Conflict, "the store of this node has no gap")
-                    .with_fix("`xmpp store show` shows its state"),
+                    .with_fix("check the state of the store with `xmpp store show`"),
             );
         };
         if let Some(name) = store.member_with_server() {
-            let text = format!("{name} reaches a PostgreSQL server that has all records");
+            let text = format!("{name} is connected to a PostgreSQL server that has all records");
             return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "let this node reach that server too; if it has only just failed, try again in 10 s",
+                "make that server reachable from this node; if the server has just failed, try again in 10 s",
             ));
         }
         let mut backend = Backend::decode(&old);
@@ -52,7 +52,7 @@ impl Node {
         for database in kept {
             warn!(
                 database,
-                "this database may have records that the store lacks, so it is not emptied; later erasures do not reach it"
+                "this database is not emptied, because it may have records that are missing from the store; later erasures do not apply to it"
             );
         }
         store.accept_gap();
@@ -133,7 +133,7 @@ fn lacking(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<String> {
                     cause: Some(cause), ..
                 }) => Some(format!("the store of {name} is not complete: {cause}")),
                 Some(_) => Some(format!("the store of {name} is not complete")),
-                None => Some(format!("{name} does not tell the state of its store")),
+                None => Some(format!("{name} does not report the state of its store")),
             });
     sentences.collect()
 }

@@ -80,7 +80,7 @@ fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(),
                     ErrorCode::Invalid,
                     "upload.bucket.secret_access_key: must not be empty",
                 )
-                .with_fix("give the key that belongs to this access_key_id")
+                .with_fix("specify the secret key for this access_key_id")
             })?;
         new.secret_access_key = old.secret_access_key.clone();
     }
@@ -90,11 +90,11 @@ fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(),
 async fn probe(settings: &UploadBucket) -> Result<(), AdminError> {
     let key = format!("xmpp-upload/probe-{:032x}", random()?);
     let tried = timeout(PROBE, async { Bucket::new(settings)?.probe(&key).await }).await;
-    let tried = tried.unwrap_or_else(|_| Err("it answers too slowly".to_owned()));
+    let tried = tried.unwrap_or_else(|_| Err("the bucket test timed out".to_owned()));
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);
         AdminError::new(ErrorCode::Invalid, message).with_fix(
-            "check endpoint, name, region, CA and key; the bucket must be private, and the key must put, get, list and delete below [prefix/]xmpp-upload/",
+            "check the endpoint, name, region, CA and access key; the S3 bucket must be private, and the key needs put, get, list and delete permissions under [prefix/]xmpp-upload/",
         )
     })
 }

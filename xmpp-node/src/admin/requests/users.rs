@@ -40,8 +40,8 @@ impl Node {
             && accounts::account(&self.streams.applied.router(), &address(&name, domain))
                 .is_some_and(|it| it.subject.is_some());
         if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
-            let text = format!("name: nobody can log in with a password at {domain}");
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("`xmpp domain list` shows how one logs in at each domain, and `xmpp domain set` changes it"));
+            let text = format!("name: password login is disabled for {domain}");
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("show the login methods with `xmpp domain list`, and change them with `xmpp domain set`"));
         }
         let sealed = self
             .sealed_credentials(&address(&name, domain), &password)
@@ -58,7 +58,7 @@ impl Node {
                 .and_then(|it| it.erasure_due);
             return Err(match due {
                 Some(due) => exists(&name).with_fix(format!(
-                    "it will be erased at {}; `xmpp erasure now user/{name}` frees the name, `xmpp erasure cancel user/{name}` restores the user",
+                    "the user will be erased at {}; free the name with `xmpp erasure now user/{name}`, or restore the user with `xmpp erasure cancel user/{name}`",
                     due.shown()
                 )),
                 None => exists(&name),
@@ -150,9 +150,9 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
                 ErrorCode::Unavailable,
-                "name: the cluster has as many users as clients.users allows",
+                "name: the cluster has the maximum number of users (clients.users)",
             )
-            .with_fix("remove one that is not needed, or raise clients.users")),
+            .with_fix("raise clients.users in the configuration; or remove an unused user")),
             other => other.map_err(|error| failure(self, error)),
         }
     }
@@ -163,7 +163,7 @@ fn normalised(name: &str) -> Result<String, AdminError> {
     let name = Jid::localpart(name).map(std::borrow::Cow::into_owned);
     name.map_err(|error| {
         AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
-            .with_fix("use letters, digits and signs that addresses may have (RFC 7622)")
+            .with_fix("use only characters that are valid in an XMPP address (RFC 7622)")
     })
 }
 
@@ -172,7 +172,7 @@ pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
     prepared.ok_or_else(|| {
         AdminError::new(
             ErrorCode::Invalid,
-            "password: has characters that no password may have (RFC 4013)",
+            "password: contains prohibited characters (RFC 4013)",
         )
     })
 }
@@ -180,9 +180,11 @@ pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
 fn exists(name: &str) -> AdminError {
     AdminError::new(
         ErrorCode::UserExists,
-        format!("name: there is a user {name} already"),
+        format!("name: user {name} already exists"),
     )
-    .with_fix("`xmpp user password` gives a new password, `xmpp user remove` removes the user")
+    .with_fix(
+        "set a new password with `xmpp user password`, or remove the user with `xmpp user remove`",
+    )
 }
 
 fn internal(error: SealingError) -> AdminError {

@@ -116,5 +116,5 @@ fn still_in_bucket() -> AdminError {
         ErrorCode::Unavailable,
         "url: the URL no longer works, but the file is still in the bucket",
     )
-    .with_fix("the leader keeps trying to delete it, and its log says why that fails")
+    .with_fix("the leader retries the deletion; see its log for the error")
 }

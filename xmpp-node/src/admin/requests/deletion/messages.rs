@@ -66,8 +66,8 @@ impl Node {
                 .filter(|it| is_room || router.user(it.as_str()).is_some())
             else {
                 return Err(not_found(
-                    format!("owner: there is no user and no room {jid}"),
-                    "give an address of `xmpp user list`, or a whole address of `xmpp room list`",
+                    format!("owner: there is no user or room {jid}"),
+                    "specify a complete address from `xmpp user list` or `xmpp room list`",
                 ));
             };
             let query = query(search, &jid, is_room)?;
@@ -145,6 +145,6 @@ fn query(search: &MessageSearch, owner: &Jid, is_room: bool) -> Result<Query, Ad
 fn no_message(owner: &str, id: &str) -> AdminError {
     not_found(
         format!("id: {owner} has no message {id}"),
-        format!("`xmpp abuse find-messages {owner}` shows the ids; each archive has its own"),
+        format!("`xmpp abuse find-messages {owner}` shows the ids, which differ between archives"),
     )
 }

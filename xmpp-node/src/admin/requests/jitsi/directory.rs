@@ -36,11 +36,13 @@ pub(super) fn change(present: &Directory, new: Option<&Directory>) -> Option<Str
         (Directory::Ldap(old), Some(Directory::Ldap(new))) => {
             let mut pairs = fields(old).into_iter().zip(fields(new));
             let ((field, _), _) = pairs.find(|(old, new)| old != new)?;
-            Some(format!("whose ldap.{field} is not that of Jitsi"))
+            Some(format!(
+                "whose ldap.{field} differs from the Jitsi settings"
+            ))
         }
         (_, Some(new)) => {
-            (new != present).then(|| "whose settings are not those of Jitsi".to_owned())
+            (new != present).then(|| "whose settings differ from the Jitsi settings".to_owned())
         }
-        (_, None) => Some("whose users could not log in any more".to_owned()),
+        (_, None) => Some("whose users would no longer be able to log in".to_owned()),
     }
 }

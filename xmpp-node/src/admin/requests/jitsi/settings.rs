@@ -61,8 +61,9 @@ impl Node {
                 passwords.push((address.clone(), account.password.clone()));
             } else if accounts::account(&self.streams.applied.router(), address).is_none() {
                 let text =
-                    format!("accounts: {address} does not exist, so it has no password to keep");
-                return Err(AdminError::new(ErrorCode::Invalid, text).with_fix("give its password"));
+                    format!("accounts: {address} does not exist yet, so a password is required");
+                return Err(AdminError::new(ErrorCode::Invalid, text)
+                    .with_fix("specify a password for the account"));
             }
         }
         Ok(passwords)

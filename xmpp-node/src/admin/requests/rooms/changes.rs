@@ -38,13 +38,13 @@ impl Node {
             let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
             return Err(match refused {
                 ConfigureError::Changed if attempts.next().is_some() => continue,
-                ConfigureError::Exists => conflict(format!("name: there is a room {room} already"))
-                    .with_fix(format!("`xmpp room set {room}` changes it")),
+                ConfigureError::Exists => conflict(format!("name: room {room} already exists"))
+                    .with_fix(format!("to change the room, run `xmpp room set {room}`")),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => conflict(
-                    "there are 10000 rooms, or this one would have more than 1000 affiliations, or rooms have used their budget".to_owned(),
+                    "a limit is reached: 10000 rooms, 1000 affiliations per room, or the storage budget for rooms".to_owned(),
                 )
-                .with_fix("remove affiliations or rooms that nobody needs; `xmpp cluster limits` shows and raises the budget"),
+                .with_fix("remove unused affiliations or rooms, or raise the budget with `xmpp cluster limits`"),
                 other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),
             });
         }
@@ -60,8 +60,11 @@ impl Node {
         let router = self.streams.applied.router();
         let jid = router.room_jid(name);
         let Some(service) = jid.and_then(|it| router.room_service_at(it.domain())) else {
-            let error = AdminError::new(ErrorCode::Conflict, "the cluster offers no chat rooms");
-            return Err(error.with_fix("`xmpp room serve` switches them on"));
+            let error = AdminError::new(
+                ErrorCode::Conflict,
+                "chat rooms are disabled in this cluster",
+            );
+            return Err(error.with_fix("enable chat rooms with `xmpp room serve`"));
         };
         let room = router.room(name).filter(|_| !new);
         if room.is_none() && !new {
@@ -75,9 +78,10 @@ impl Node {
         };
         let settings = changed(expected.clone().unwrap_or(defaults), settings);
         if !settings.persistent && room.is_none_or(|room| room.occupants.is_empty()) {
-            let text = "settings.persistent: nobody is in the room, so it would end at once";
+            let text =
+                "settings.persistent: the room is empty, so it would be destroyed immediately";
             return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("leave it persistent; `xmpp room remove` ends a room"));
+                .with_fix("keep the room persistent, or remove it with `xmpp room remove`"));
         }
         let mut changes: Vec<(String, Affiliation)> = Vec::new();
         for (typed, wanted) in affiliations {
@@ -92,16 +96,17 @@ impl Node {
             };
             // `ann` is far more often a forgotten domain than the name of a host.
             if !is_listed && !address.contains(['@', '.']) {
-                return Err(invalid("would be a whole domain")
+                return Err(invalid("would match an entire domain")
                     .with_fix(format!("for a user, write {address}@{}", router.domain())));
             }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
-                return Err(
-                    invalid("owns all rooms").with_fix("`xmpp room serve` changes who does")
-                );
+                return Err(invalid("owns all rooms")
+                    .with_fix("change the owners of all rooms with `xmpp room serve`"));
             }
             if changes.iter().any(|(other, _)| *other == address) {
-                return Err(invalid("is there twice").with_fix("give each address one affiliation"));
+                return Err(
+                    invalid("is listed twice").with_fix("give each address one affiliation")
+                );
             }
             changes.push((address, affiliation(*wanted)));
         }

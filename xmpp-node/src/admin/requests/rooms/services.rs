@@ -59,14 +59,15 @@ impl Node {
             (ConsensusError::Refused(ConfigureError::Exists), None) => {
                 taken("domain", &wanted.domain)
             }
-            (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => {
-                taken("domain", &format!("{} or one of {wildcard}", wanted.domain))
-            }
+            (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => taken(
+                "domain",
+                &format!("{} or a domain matching {wildcard}", wanted.domain),
+            ),
             (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
                 ErrorCode::Conflict,
-                format!("domain: the cluster has {MAX_SERVICES} room services"),
+                format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
             )
-            .with_fix("remove one, or give tenants a wildcard"),
+            .with_fix("remove a room service, or use one wildcard service for all tenants"),
             (error, _) => self.level_failure(error, Level::V0_3),
         })
     }

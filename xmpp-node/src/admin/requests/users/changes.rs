@@ -71,10 +71,10 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text = format!(
-                    "groups: one of them has {MEMBERS} members, or shared groups have used their budget"
+                    "groups: a group has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
                 );
                 Err(AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("split the group; `xmpp cluster limits` shows and raises the budget"))
+                    .with_fix("split the group, or raise the budget with `xmpp cluster limits`"))
             }
             other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
         }

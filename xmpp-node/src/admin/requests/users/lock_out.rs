@@ -25,11 +25,11 @@ impl Node {
             }
             Some(_) => {
                 let text = format!(
-                    "password: a new password locks nobody out of {}, which has a directory or allows no passwords",
+                    "password: a new password cannot lock out a user of {}, because the domain uses a directory or has password login disabled",
                     user.domain()
                 );
                 return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-                    "disable the user instead, by `xmpp user lock-out {name} --disable`; then replace its credentials, and enable it"
+                    "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again"
                 )));
             }
             None => None,
