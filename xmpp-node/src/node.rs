@@ -46,7 +46,7 @@ use crate::replication::applied_state::AppliedState;
 use crate::replication::consensus::{Consensus, Lasting, Parts};
 use crate::replication::detach_times::DetachTimes;
 use crate::replication::leader_contact::LeaderContact;
-use crate::replication::peer::{Hello, Peers};
+use crate::replication::peer::Peers;
 use crate::replication::poison::Guard;
 use crate::replication::poison::exchange::Report;
 use crate::replication::proposals::Proposals;
@@ -57,8 +57,7 @@ use crate::store::Store;
 use crate::store::embedded::Embedded;
 use membership::{Removed, adopt};
 use parts::{
-    PeerPort, admission_bounds, client_rates, local, peer_settings, resources, stream_limits,
-    throttle_policy, timing,
+    admission_bounds, client_rates, local, resources, stream_limits, throttle_policy, timing,
 };
 
 /// How often to look at quorum and readiness.
@@ -104,17 +103,7 @@ impl Node {
             node: identity.id(),
             run: identity.run(),
         };
-        let hello = Hello {
-            cluster_id: identity.cluster_id().map(str::to_owned),
-            node_id: at.node,
-            name: settings.name.clone(),
-            run: at.run,
-        };
-        let peers = Peers::new(
-            hello,
-            Arc::new(PeerPort(Arc::clone(&settings.tls))),
-            peer_settings(&settings),
-        );
+        let peers = parts::peers(&settings, &identity, at.node);
         let metrics = Arc::new(Metrics::new(&settings.limits, &settings.clients));
         let refusals = Arc::new(Refusals::default());
         let applied = AppliedState::new(at, Arc::clone(&metrics), Arc::clone(&refusals));

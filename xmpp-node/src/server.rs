@@ -5,7 +5,7 @@ mod health;
 mod pages;
 
 use std::collections::HashMap;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -25,6 +25,7 @@ use crate::ports::listener;
 use crate::ports::proxies::Proxies;
 use crate::ports::upload::Files;
 use crate::replication::poison::supervision;
+use crate::runtime::lock;
 use crate::security::tls;
 
 /// The minimum interval between checks for changed directory settings.
@@ -87,11 +88,7 @@ async fn live(
     node.streams.store.close().await;
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
-        let identity = node
-            .identity
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
+        let identity = lock(&node.identity).take();
         match (how, identity) {
             // The directory belongs to whoever changes it next.
             (Removed::Recovery(_), identity) => drop(identity),
@@ -105,10 +102,7 @@ async fn live(
 impl Node {
     async fn start(self: &Arc<Self>, tasks: &TaskTracker) -> anyhow::Result<()> {
         // A simulated node has no port but the one for other nodes.
-        let ports = match cfg!(test) {
-            true => None,
-            false => Some(self.ports()?),
-        };
+        let ports = (!cfg!(test)).then(|| self.ports()).transpose()?;
         let peer = peer_port(self.settings.listen.peer)?;
         let limits = &self.settings.limits;
         let bosh = Bosh::new(
@@ -190,11 +184,8 @@ impl Node {
             let listener = admin::listen::tcp(address)
                 .await
                 .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
-            tasks.spawn(admin::health::serve(
-                listener,
-                self.health(),
-                self.stop.clone(),
-            ));
+            let (health, stop) = (self.health(), self.stop.clone());
+            tasks.spawn(admin::health::serve(listener, health, stop));
         }
         self.serve_pages(tasks).await;
         // Every 10 s, on SIGHUP, and on request (`reload`).

@@ -11,7 +11,7 @@ mod oidc;
 mod sync;
 mod users;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
@@ -26,6 +26,7 @@ use xmpp_node_api::config::Fault;
 
 use self::users::UpdateError;
 pub(crate) use self::users::Users;
+use crate::runtime::lock;
 use crate::runtime::workers::Requester;
 
 const CALLS: usize = 32;
@@ -240,8 +241,4 @@ fn authorities(
     let read = pem.map(|it| xmpp_files::pem::certificates(it.as_bytes()));
     read.transpose()
         .map_err(|fault| Fault::new(field, fault.to_string()))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

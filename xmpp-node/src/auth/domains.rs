@@ -5,7 +5,7 @@
 //! login and its tokens stay with the file until a request names them.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
 use secrecy::ExposeSecret as _;
@@ -24,6 +24,7 @@ use crate::auth::directory::Directory;
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
 pub(crate) use crate::replication::applied_state::address;
+use crate::runtime::lock;
 use crate::security::sealing::{SealingError, SealingKey};
 use crate::security::tls::Shown;
 
@@ -96,7 +97,7 @@ impl Domains {
         let Some(sealed) = router.domains().get(name) else {
             return (name == self.first.settings.name).then(|| self.first());
         };
-        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = lock(&self.opened);
         if let Some((_, served)) = opened.get(name).filter(|(known, _)| known == sealed) {
             return Some(Arc::clone(served));
         }
@@ -254,10 +255,7 @@ impl Served {
 
     /// The search passes all users, so it is repeated only when their number has changed.
     fn without_offer(&self, router: &Router, count: u64) -> Vec<String> {
-        let mut known = self
-            .without_offer
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.without_offer);
         if known.0 != count {
             let domain = &self.settings.name;
             let all = router

@@ -1,8 +1,7 @@
 //! How a node becomes a member of a cluster, and finds out whether it still is one.
 //!
-//! A node that joins stores the address of the member that it asked on its volume, until it is a
-//! voter or was refused. So it continues to join after a restart or a failed attempt. A node that an
-//! administrator added as a learner has no such address, and stays a learner.
+//! A joining node stores the address of the member that it asked until it is a voter or is rejected, so it continues after a
+//! restart or a failed attempt. A node that an administrator added as a learner has no such address, and stays a learner.
 
 use std::convert::Infallible;
 use std::sync::atomic::Ordering;
@@ -64,10 +63,7 @@ impl Removed {
             ),
             Self::Outdated { through } => {
                 Identity::open(&settings.dir)?.set_joining(Some(&through))?;
-                warn!(
-                    through,
-                    "this node discarded its outdated data and rejoins as a new member"
-                );
+                warn!(through, "this node discarded its outdated data and rejoins");
             }
             Self::Recovery(how) => {
                 warn!(

@@ -25,6 +25,7 @@ use crate::ports::proxies::Proxies;
 use crate::replication::consensus::{Local, Timing};
 use crate::replication::peer::{self, Certified};
 use crate::runtime::admission::Bounds;
+use crate::security::identity::Identity;
 use crate::security::tls::{self, IdentityError, PeerIdentity, Role, Tls};
 
 /// How long the answer to `<r/>` waits for acceptance.
@@ -151,8 +152,19 @@ pub(crate) fn raise_file_limit(connections: usize) {
     }
 }
 
+pub(crate) fn peers(settings: &Settings, identity: &Identity, node_id: u64) -> peer::Peers {
+    let hello = peer::Hello {
+        cluster_id: identity.cluster_id().map(str::to_owned),
+        node_id,
+        name: settings.name.clone(),
+        run: identity.run(),
+    };
+    let tls = Arc::new(PeerPort(Arc::clone(&settings.tls)));
+    peer::Peers::new(hello, tls, peer_settings(settings))
+}
+
 /// Times of the transport between nodes. A member counts as silent after three missing pings.
-pub(crate) fn peer_settings(settings: &Settings) -> peer::Settings {
+fn peer_settings(settings: &Settings) -> peer::Settings {
     let usual = peer::Settings::default();
     // The first connection to a member must succeed before anything is known of the way there.
     let longest = timing(settings).longest_round_trip();

@@ -33,6 +33,7 @@ use crate::security::tls::authorities;
 use crate::store::backup;
 use crate::store::embedded::Embedded;
 use crate::store::gap::Gap;
+use crate::store::s3::presign::hex;
 
 /// How long a node waits for a leader before a backup.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -385,10 +386,6 @@ fn read_rest(
     }
     router.set_store_backend(Vec::new());
     Ok(router)
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn sealing_key(contents: &Contents) -> anyhow::Result<SealingKey> {

@@ -19,7 +19,7 @@ pub(crate) mod http;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -34,6 +34,7 @@ use crate::connection::{StreamContext, Welcome};
 use crate::replication::applied_state::Signal;
 use crate::replication::peer::Peers;
 use crate::runtime::admission::{Admission, Bounds, Refused, Source};
+use crate::runtime::lock;
 use crate::security::sealing;
 use forwarding::Forwarding;
 pub(crate) use forwarding::KIND;
@@ -337,10 +338,6 @@ impl Drop for Visit<'_> {
             }
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Sessions without a resource, for each one that may authenticate at a time.

@@ -12,7 +12,7 @@ mod signal;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
@@ -27,6 +27,7 @@ use crate::observability::refusals::Refusals;
 use crate::observability::trace::{self, Step};
 use crate::replication::meter::Meter;
 use crate::replication::poison::Guard;
+use crate::runtime::lock;
 use commit_interest::CommitInterest;
 use metering::Metering;
 pub use signal::Signal;
@@ -357,11 +358,6 @@ impl AppliedState {
             }
         }
     }
-}
-
-/// Locks, also after a panic while the lock was held: the data is still complete.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The bare JID of a user, given its name and the first domain.

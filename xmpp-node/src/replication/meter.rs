@@ -21,7 +21,7 @@ mod lane;
 mod tests;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
@@ -36,6 +36,8 @@ pub(crate) use bulk::LARGE_STANZA;
 pub(crate) use cost::Cost;
 use distance::Distance;
 use lane::Lane;
+
+use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -162,10 +164,6 @@ fn class_of(router: &Router, sender: &str) -> Class {
     }
     let guest = router.user(sender).and_then(|it| it.temporary.as_ref());
     guest.map_or(Class::User, |it| Class::Guest(it.origin))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 const HALF_LIFE: Duration = Duration::from_secs(300);

@@ -52,7 +52,7 @@ mod stream;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::{Notify, broadcast, watch};
@@ -65,6 +65,8 @@ use heard::Heard;
 use link::LinkCore;
 use registry::Registry;
 use server::{RejectionLog, Server};
+
+use crate::runtime::lock;
 
 pub use crate::security::tls::ENROLMENT;
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
@@ -296,9 +298,6 @@ impl Peers {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<u64, Member>> {
-        self.inner
-            .members
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        lock(&self.inner.members)
     }
 }

@@ -16,7 +16,7 @@ use xmpp_node_api::status::Readiness;
 
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};
-use crate::node::parts::{PeerPort, peer_port, peer_settings};
+use crate::node::parts::{peer_port, peers};
 use crate::node::settings::Settings;
 use crate::observability::metrics::Metrics;
 use crate::replication::consensus::recovery::stored_members;
@@ -45,17 +45,7 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let identity = Identity::open(&settings.dir)?;
     // Under its own id, the other members would take this process for a working member.
-    let hello = Hello {
-        cluster_id: identity.cluster_id().map(str::to_owned),
-        node_id: !identity.id(),
-        name: settings.name.clone(),
-        run: identity.run(),
-    };
-    let peers = Peers::new(
-        hello,
-        Arc::new(PeerPort(Arc::clone(&settings.tls))),
-        peer_settings(settings),
-    );
+    let peers = peers(settings, &identity, !identity.id());
     let halted = Arc::new(Halted {
         settings: Arc::clone(settings),
         identity,

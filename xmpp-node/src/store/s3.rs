@@ -4,7 +4,7 @@
 //! Requests follow no redirects.
 
 mod answer;
-mod presign;
+pub(crate) mod presign;
 mod transport;
 
 use std::time::Duration;

@@ -12,7 +12,7 @@
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::header::CACHE_CONTROL;
@@ -22,6 +22,7 @@ use tokio::time::Instant;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
+use crate::runtime::lock;
 
 /// In seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
@@ -227,8 +228,4 @@ fn lifetime(response: &Response) -> Duration {
             .unwrap_or(3600)
             .clamp(*LIFETIME.start(), *LIFETIME.end()),
     )
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

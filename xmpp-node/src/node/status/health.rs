@@ -1,10 +1,9 @@
 //! The parts of the status that say whether members can be relied on: this node's health, its times, and round trips.
 
-use std::time::Duration;
-
 use xmpp_node_api::status::{Health, Readiness, TimingStatus};
 
 use crate::node::Node;
+use crate::replication::leader_contact::micros;
 
 impl Node {
     /// Whether this node can serve.
@@ -40,8 +39,4 @@ impl Node {
         let round_trip = self.consensus.round_trip(id).map(micros);
         round_trip.filter(|_| self.is_reachable(id))
     }
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

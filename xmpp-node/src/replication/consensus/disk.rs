@@ -15,6 +15,7 @@ use xmpp_node_api::status::{DiskFile, PendingWrite};
 use super::Consensus;
 use super::state_machine::run_blocking;
 use super::underway::Underway;
+use crate::runtime::lock;
 use crate::runtime::ticks;
 
 /// The free space of the disk with the node's directory.
@@ -41,10 +42,7 @@ impl Space {
         let _reading = self.reading.begin();
         let disk = rustix::fs::statvfs(&self.dir).ok();
         let free = disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
-        *self
-            .free_bytes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = free;
+        *lock(&self.free_bytes) = free;
     }
 }
 

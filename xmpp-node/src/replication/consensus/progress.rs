@@ -4,13 +4,14 @@
 //! looks at its link to the leader, at its own commands, and at entries that stay uncommitted, by which a node without
 //! traffic learns what the others suffer. At rest, its own disk shows a hang by the sync of [`super::disk`].
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_node_api::status::reason;
 
 use super::{Consensus, Times};
+use crate::runtime::lock;
 
 /// One look counts for so long at most. A process that was paused has not seen what happened meanwhile.
 const LONGEST_LOOK: Duration = Duration::from_millis(250);
@@ -99,11 +100,7 @@ impl Consensus {
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
-        let mut watched = self
-            .progress
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut watched = lock(&self.progress.0);
         watched.observe(look, Instant::now());
     }
 
@@ -118,11 +115,7 @@ impl Consensus {
         // Until the others have confirmed it, it proposes nothing, and they may not know its address.
         let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
             true => {
-                let watched = self
-                    .progress
-                    .0
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner);
+                let watched = lock(&self.progress.0);
                 watched.obstacle(&times)?
             }
             false => reason::NO_CONTACT,

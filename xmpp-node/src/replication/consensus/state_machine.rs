@@ -7,7 +7,7 @@
 //! them, one queue at a time.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
@@ -23,6 +23,7 @@ use super::snapshot::{SnapshotData, SnapshotStore};
 use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::proposals::Proposals;
+use crate::runtime::lock;
 
 /// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
 const SLICE: Duration = Duration::from_millis(5);
@@ -76,14 +77,11 @@ impl StateMachine {
     }
 
     fn last(&self) -> Last {
-        self.last
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        lock(&self.last).clone()
     }
 
     fn set_last(&self, change: impl FnOnce(&mut Last)) {
-        change(&mut self.last.lock().unwrap_or_else(PoisonError::into_inner));
+        change(&mut lock(&self.last));
     }
 }
 

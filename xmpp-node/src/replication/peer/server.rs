@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -25,6 +25,7 @@ use super::hello::Refusal;
 use super::registry::{Admission, Registry};
 use super::service::{Service, ServiceSide};
 use super::socket::{TcpListener, TcpStream};
+use crate::runtime::lock;
 
 /// Handshakes at the same time. Further connections wait in the kernel's queue.
 pub const MAX_HANDSHAKES: usize = 32;
@@ -179,7 +180,7 @@ impl RejectionLog {
             return tracing::debug!(%from, %error, "a connection to the peer port ended without a certificate");
         }
         let text = error.to_string();
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = lock(&self.0);
         if last.get(&from) == Some(&text) {
             tracing::debug!(%from, %error, "another peer connection was rejected for the same reason");
             return;
@@ -192,10 +193,7 @@ impl RejectionLog {
     }
 
     fn forget(&self, from: IpAddr) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .remove(&from);
+        lock(&self.0).remove(&from);
     }
 }
 

@@ -6,7 +6,7 @@ use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError, Weak, mpsc};
+use std::sync::{Arc, Mutex, Once, OnceLock, Weak, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use xmpp_core::router::{
 use xmpp_node_api::version::VERSION;
 
 use super::{Fault, StepId, skipped, supervision};
+use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -260,10 +261,6 @@ fn catch_quietly<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     let result = panic::catch_unwind(AssertUnwindSafe(work));
     CATCHING.set(false);
     result.map_err(|_| PLACE.take())
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The checks of the watchdog within the timeout.
