@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::{Call, Request, Response};
 use xmpp_node_api::status::{NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint, Obstacle};
 use xmpp_node_client::tls::Caller;
@@ -91,6 +91,15 @@ impl Members {
                 obstacle: Obstacle::Silence,
             }),
         }
+    }
+
+    /// Like [`Self::call`], with the declared response type.
+    pub(crate) async fn request<C: Call>(
+        &self,
+        pod: &str,
+        call: C,
+    ) -> Result<C::Response, ClientError> {
+        xmpp_node_client::admin::unpack(pod, self.call(pod, &call.into()).await?)
     }
 
     fn client(&self, pod: &str, address: &str) -> Option<AdminClient> {

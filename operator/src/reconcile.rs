@@ -31,7 +31,6 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_api::status::NodeStatus;
 
 use crate::api::Access;
@@ -67,6 +66,7 @@ mod memory;
 mod notes;
 mod proxy;
 mod report;
+mod requests;
 mod requeue;
 mod retention;
 mod rooms;
@@ -336,16 +336,6 @@ impl ReconcileContext<'_> {
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
         self.view.leader().filter(|_| started)
-    }
-
-    /// Sends a request to the node in a pod.
-    async fn ask(&self, pod: &str, request: &Request) -> Result<Response> {
-        let answer = self.members.call(pod, request).await;
-        answer.map_err(|error| ReconcileError::Member {
-            request: request.name(),
-            pod: pod.to_owned(),
-            error,
-        })
     }
 }
 

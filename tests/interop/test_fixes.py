@@ -45,7 +45,7 @@ async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(
             "a certificate of another CA": (by(other.issue("foreign", role)), "not accepted by the CA"),
             "a node of another CA": (by(other.issue("foreign", role), other.certificate), "--ca"),
             "an expired certificate": (by(expired), "expired at"),
-            "a certificate without a role": (by(ours.issue("plain", f"DNS:{DOMAIN}")), "bears no role"),
+            "a certificate without a role": (by(ours.issue("plain", f"DNS:{DOMAIN}")), "has no role"),
             "the key of another certificate": (by((good[0], expired[1])), "does not match"),
             "the port for clients": (by(good, at=f"127.0.0.1:{node.client[1]}"), "admin.listen"),
             "the port for metrics": (by(good, at=f"127.0.0.1:{node.metrics[1]}"), "admin.listen"),

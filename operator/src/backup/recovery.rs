@@ -10,7 +10,7 @@
 use std::cmp::Reverse;
 
 use futures::future::join_all;
-use xmpp_node_api::admin::{Request, Response, Survivors};
+use xmpp_node_api::admin::{Survivors, call};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
 
 use crate::cluster::Cluster;
@@ -27,11 +27,8 @@ pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<Su
     };
     let left = view.pods.iter().filter(|pod| pod.cluster_id() == Some(id));
     let answers = left.map(async |pod| {
-        match members.call(&pod.name, &Request::Survivors {}).await {
-            Ok(Response::Survivors(survivors)) => Some(survivors),
-            // The next reconciliation asks again.
-            _ => None,
-        }
+        // After an error, the next reconciliation asks again.
+        members.request(&pod.name, call::Survivors {}).await.ok()
     });
     let answers = join_all(answers).await.into_iter().flatten();
     // Of equal logs, the one with the best store goes on.

@@ -179,7 +179,7 @@ fn a_fault_of_jitsi_names_its_field_and_sends_nothing() {
         (
             json!({ "features": { "waitForHost": true } }),
             "InvalidSpec",
-            "spec.jitsi.features.waitForHost: needs passwords",
+            "spec.jitsi.features.waitForHost: requires passwords",
         ),
         (
             json!({ "mucDomain": "lobby.meet.jitsi" }),
@@ -318,10 +318,9 @@ fn a_directory_takes_its_password_from_a_secret() {
     let mut secrets = of_chart();
     let fault =
         |ldap: &Value, secrets: &Secrets| jitsi(&asked(ldap), secrets).expect_err("a fault").1;
-    assert!(
-        fault(&ldap, &secrets)
-            .starts_with("spec.jitsi.directory.ldap.bindPasswordRef: and bind_dn need")
-    );
+    assert!(fault(&ldap, &secrets).starts_with(
+        "spec.jitsi.directory.ldap.bindPasswordRef: must be set together with bind_dn"
+    ));
     ldap["bindPasswordRef"] = json!({ "name": "ad", "key": "password" });
     assert!(
         fault(&ldap, &secrets).starts_with("spec.jitsi.directory.ldap.bindPasswordRef: Secret ad ")

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use jiff::Timestamp;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
@@ -48,10 +48,10 @@ impl Reconciler {
         // The hash does not cover what this step changes, so an edit that is reverted at once would look as if nothing had changed.
         self.memory
             .of(ctx.cluster, |memory| memory.reconciled_bridges = None);
-        let list = Request::ListBridges { reveal: true };
-        let Response::Bridges(held) = ctx.ask(&leader.name, &list).await? else {
-            return Ok(result);
-        };
+
+        let held = ctx
+            .request(&leader.name, call::ListBridges { reveal: true })
+            .await?;
         let changes = changes(&wanted, &held, &rotating(ctx.resource), ctx.now);
         result.rotating = changes.rotating;
         for request in changes.requests {

@@ -10,7 +10,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde::Serialize;
 use serde_json::json;
-use xmpp_node_api::admin::{Chat, ErasureTarget, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
@@ -230,10 +230,8 @@ impl Run<'_> {
         if spec.rooms.is_some() || is_named {
             return Ok(());
         }
-        if let Response::Rooms(held) = self.ask("spec.chat", &Request::ListRooms {}).await?
-            && held.domain.is_none()
-            && held.services.iter().all(|it| it.domain != domain)
-        {
+        let held = self.request("spec.chat", call::ListRooms {}).await?;
+        if held.domain.is_none() && held.services.iter().all(|it| it.domain != domain) {
             let request = Request::ServeRooms {
                 domain: None,
                 creators: Vec::new(),
@@ -266,10 +264,7 @@ impl Run<'_> {
     }
 
     async fn held(&self) -> Result<Chat, Fault> {
-        Ok(match self.ask("spec.chat", &Request::ShowChat {}).await? {
-            Response::Chat(chat) => *chat,
-            _ => Chat::default(),
-        })
+        Ok(*self.request("spec.chat", call::ShowChat {}).await?)
     }
 
     async fn change(&mut self, field: &str, request: &Request) -> Result<(), Fault> {
@@ -293,6 +288,11 @@ impl Run<'_> {
                 ),
             ),
         })
+    }
+
+    async fn request<C: Call>(&self, field: &str, call: C) -> Result<C::Response, Fault> {
+        let response = self.ask(field, &call.into()).await?;
+        xmpp_node_client::admin::unpack(field, response).map_err(|it| ("NoAnswer", it.to_string()))
     }
 
     /// A cluster that starts anew has nothing of what its predecessor had.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_node_api::admin::{ErasureTarget, PendingErasure, Request, Response};
+use xmpp_node_api::admin::{ErasureTarget, PendingErasure, call};
 use xmpp_node_api::status::NodeStatus;
 
 use super::domains::level;
@@ -23,10 +23,7 @@ impl ReconcileContext<'_> {
         let targets = |all: &[PendingErasure]| all.iter().map(|it| it.target.clone()).collect();
         Ok(match &leader.erasures {
             Some(status) if status.count == status.next.len() as u64 => targets(&status.next),
-            Some(_) => match self.ask(&leader.name, &Request::ListErasures {}).await? {
-                Response::Erasures(all) => targets(&all),
-                _ => Pending::new(),
-            },
+            Some(_) => targets(&self.request(&leader.name, call::ListErasures {}).await?),
             None => Pending::new(),
         })
     }

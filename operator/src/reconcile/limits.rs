@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::{Request, call};
 use xmpp_node_api::status::NodeStatus;
 
 use super::domains::{LEVEL, level, needs_level, refusal, refused};
@@ -81,12 +81,7 @@ impl Reconciler {
         if self.memory.of(ctx.cluster, |it| it.reconciled_limits) == hash {
             return Ok(Ok(false));
         }
-        let Response::Limits(held) = ctx.ask(&leader.name, &Request::ShowLimits {}).await? else {
-            return Ok(Err((
-                "NoAnswer",
-                "the leader did not report its limits".to_owned(),
-            )));
-        };
+        let held = ctx.request(&leader.name, call::ShowLimits {}).await?;
         if let Some(why) = limits::memory_fault(&ctx.cluster.spec, wanted)
             && limits::takes_more_memory(wanted, &held)
         {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use xmpp_node_api::admin::{ErasureTarget, Request, Response, Rooms};
+use xmpp_node_api::admin::{ErasureTarget, Request, Rooms, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
@@ -181,13 +181,11 @@ impl Reconciler {
 
 /// Where the rooms are in the cluster, and who may do what in them.
 async fn service(ctx: &ReconcileContext<'_>, leader: &str) -> Result<Rooms> {
-    match ctx.ask(leader, &Request::ListRooms {}).await? {
-        Response::Rooms(held) => Ok(Rooms {
-            rooms: Vec::new(),
-            ..held
-        }),
-        _ => Ok(Rooms::default()),
-    }
+    let held = ctx.request(leader, call::ListRooms {}).await?;
+    Ok(Rooms {
+        rooms: Vec::new(),
+        ..held
+    })
 }
 
 fn hash(asked: &RoomsSpec, held: &impl std::fmt::Debug) -> u64 {

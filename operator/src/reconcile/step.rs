@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use tracing::info;
-use xmpp_node_api::admin::{ErrorCode, Member, Request, Response};
+use xmpp_node_api::admin::{ErrorCode, Member, Request, Response, call};
 use xmpp_node_client::admin::ClientError;
 
 use super::backups::is_restored;
@@ -129,10 +129,8 @@ impl Reconciler {
             Step::Restart { pod, uid, ask } => {
                 if *ask {
                     let name = pod.clone();
-                    let answer = ctx.ask(&leader, &Request::MayRestart { name }).await?;
-                    if let Response::Decision(decision) = answer
-                        && !decision.allowed
-                    {
+                    let decision = ctx.request(&leader, call::MayRestart { name }).await?;
+                    if !decision.allowed {
                         return Ok(Taken::NotNow(format!(
                             "{pod} cannot be restarted now: {}",
                             decision.reason

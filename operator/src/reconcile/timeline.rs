@@ -2,7 +2,7 @@
 //!
 //! The steps that follow then set each password again, and remove again what the operator had removed.
 
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::call;
 use xmpp_node_api::status::NodeStatus;
 
 use super::memory::Remembered;
@@ -68,10 +68,10 @@ impl Reconciler {
         let Some(leader) = ctx.started_leader().filter(|it| knows_its_log(it)) else {
             return Ok(());
         };
-        if let Response::Status(leader) = ctx.ask(&leader.name, &Request::Status {}).await? {
-            self.write_note(ctx, NOTE, Some(&mark(ctx, &leader)))
-                .await?;
-        }
+        let leader = ctx.request(&leader.name, call::Status {}).await?;
+        self.write_note(ctx, NOTE, Some(&mark(ctx, &leader)))
+            .await?;
+
         Ok(())
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use xmpp_node_api::admin::{
-    AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Response, Search,
+    AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
 };
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -224,9 +224,7 @@ async fn held(
     leader: &NodeStatus,
     needed: bool,
 ) -> Result<Option<Held>> {
-    let Response::Users(users) = ctx.ask(&leader.name, &Request::ListUsers {}).await? else {
-        return Ok(None);
-    };
+    let users = ctx.request(&leader.name, call::ListUsers {}).await?;
     let pending = ctx.pending_erasures(leader).await?.into_iter();
     let pending = pending.filter_map(|target| match target {
         ErasureTarget::User { name } => Some(name),
@@ -239,17 +237,16 @@ async fn held(
     };
     let mut next = needed.then_some(None);
     while let Some(after) = next.take() {
-        let search = Request::FindUsers(Search {
+        let search = call::FindUsers(Search {
             only: Some(Only::Disabled),
             after,
             limit: Some(MAX_PAGE),
             ..Search::default()
         });
-        if let Response::UserPage(page) = ctx.ask(&leader.name, &search).await? {
-            held.disabled
-                .extend(page.users.into_iter().map(|user| user.name));
-            next = page.next.map(Some);
-        }
+        let page = ctx.request(&leader.name, search).await?;
+        held.disabled
+            .extend(page.users.into_iter().map(|user| user.name));
+        next = page.next.map(Some);
     }
     Ok(Some(held))
 }

@@ -2,7 +2,7 @@
 
 use kube::ResourceExt as _;
 use ring::hmac;
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::call;
 use xmpp_node_api::status::NodeStatus;
 
 use super::domains::{level, refusal, refused};
@@ -78,15 +78,7 @@ impl Reconciler {
         if self.memory.of(ctx.cluster, |it| it.reconciled_web == state) {
             return Ok(false);
         }
-        let Response::WebAccounts(held) =
-            ctx.ask(&leader.name, &Request::ListWebAccounts {}).await?
-        else {
-            wanted.faults.push((
-                "NoAnswer",
-                "the leader did not list the web accounts".to_owned(),
-            ));
-            return Ok(false);
-        };
+        let held = ctx.request(&leader.name, call::ListWebAccounts {}).await?;
         let mut changes = wanted.changes(&record, &held);
         if changes.is_empty() {
             self.memory.of(ctx.cluster, |it| it.reconciled_web = state);

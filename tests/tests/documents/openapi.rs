@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, ensure};
+use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
-use xmpp_node_api::admin::transfer::{Exported, Imported};
 use xmpp_node_api::admin::{self, Request};
 use xmpp_node_api::status::NodeStatus;
 
@@ -44,23 +43,14 @@ fn document() -> Result<Value> {
             .as_str()
             .context("a comment")?
             .replace('\n', " ");
-        // The comment of a request names its answers.
-        let kinds = comment
-            .split("[`Response::")
-            .skip(1)
-            .filter_map(|it| it.split('`').next());
-        let answers: Option<Vec<Schema>> = kinds.map(|kind| answer(&mut generator, kind)).collect();
-        let answer = match answers.as_deref() {
-            Some([one]) => json!(one),
-            Some(several @ [_, ..]) => json!({ "anyOf": several }),
-            _ => anyhow::bail!("{name}: its comment names no answer that `answer` knows"),
-        };
-        let operation = operation(
+        let declared = Request::operation(name, &mut generator).context("a declaration")?;
+        let mut operation = operation(
             name,
             &comment,
             Some(as_json(&request["properties"][name])),
-            as_json(&answer),
+            as_json(&json!(declared.response)),
         );
+        operation["x-writes"] = declared.writes.into();
         paths.insert(format!("/v1/{name}"), json!({ "post": operation }));
     }
     ensure!(paths.len() == Request::NAMES.len());
@@ -105,45 +95,6 @@ fn document() -> Result<Value> {
     });
     without_rust(&mut document);
     Ok(document)
-}
-
-/// The schema of a variant of `Response`.
-fn answer(generator: &mut SchemaGenerator, kind: &str) -> Option<Schema> {
-    Some(match kind {
-        "Done" => done().try_into().ok()?,
-        "Status" => generator.subschema_for::<NodeStatus>(),
-        "Survivors" => generator.subschema_for::<admin::Survivors>(),
-        "Decision" => generator.subschema_for::<admin::Decision>(),
-        "Bridge" => generator.subschema_for::<admin::Bridge>(),
-        "Bridges" => generator.subschema_for::<Vec<admin::Bridge>>(),
-        "Users" => generator.subschema_for::<Vec<admin::User>>(),
-        "UserPage" => generator.subschema_for::<admin::UserPage>(),
-        "User" => generator.subschema_for::<admin::UserDetails>(),
-        "Rooms" => generator.subschema_for::<admin::Rooms>(),
-        "RoomPage" => generator.subschema_for::<admin::RoomPage>(),
-        "Room" => generator.subschema_for::<admin::RoomDetails>(),
-        "Storage" => generator.subschema_for::<admin::Storage>(),
-        "Limits" => generator.subschema_for::<admin::ClusterLimits>(),
-        "Contacts" => generator.subschema_for::<admin::Contacts>(),
-        "Domains" => generator.subschema_for::<Vec<admin::DomainStatus>>(),
-        "Jitsi" => generator.subschema_for::<admin::JitsiDetails>(),
-        "Chat" => generator.subschema_for::<admin::Chat>(),
-        "Upload" => generator.subschema_for::<admin::UploadState>(),
-        "ErasureSize" => generator.subschema_for::<admin::ErasureSize>(),
-        "Erasures" => generator.subschema_for::<Vec<admin::PendingErasure>>(),
-        "Imported" => generator.subschema_for::<Imported>(),
-        "Exported" => generator.subschema_for::<Exported>(),
-        "DirectoryReport" => generator.subschema_for::<admin::DirectoryReport>(),
-        "Invitation" => generator.subschema_for::<admin::Invitation>(),
-        "Settings" => generator.subschema_for::<admin::Settings>(),
-        "WebAccounts" => generator.subschema_for::<Vec<admin::WebAccount>>(),
-        "TopConsumers" => generator.subschema_for::<Vec<admin::TopConsumers>>(),
-        "Messages" => generator.subschema_for::<admin::MessagePage>(),
-        "File" => generator.subschema_for::<admin::UploadedFile>(),
-        "RoomAddresses" => generator.subschema_for::<Vec<String>>(),
-        "Reloaded" => generator.subschema_for::<admin::Reloaded>(),
-        _ => return None,
-    })
 }
 
 fn done() -> Value {

@@ -96,10 +96,12 @@ pub struct Config {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
-    /// Name of the node, unique in the cluster and kept for life: 1 to 63 bytes of `a-z`, `0-9`, `-` and `.`, the
-    /// first and last a letter or digit. No default. The peer certificate must bear it as `xmpp-cluster:node/<name>`.
+    /// Permanent name of the node, unique in the cluster: 1 to 63 bytes of `a-z`, `0-9`, `-` and `.`, beginning and
+    /// ending with a letter or digit. No default. The peer certificate must contain the name as
+    /// `xmpp-cluster:node/<name>`.
     pub name: String,
-    /// Directory of log, snapshots and identity; made at start if its parent exists. No default.
+    /// Directory for the Raft log, the snapshots and the node identity. It is created at startup if its parent exists.
+    /// No default.
     pub dir: PathBuf,
 }
 
@@ -107,12 +109,12 @@ pub struct Node {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Xmpp {
-    /// The XMPP domain, under which bridges are `<bridge>.<domain>`: a DNS name of ASCII
-    /// labels, at most 253 bytes. No default. The component certificate must be valid for it.
+    /// The XMPP domain: an ASCII DNS name of at most 253 bytes. Bridges have the address `<bridge>.<domain>`. No
+    /// default. The component certificate must be valid for it.
     #[serde(deserialize_with = "dns_name::deserialize")]
     pub domain: String,
-    /// Further IP addresses of this host at which bridges and clients are served too, at the same ports; at most 16. Each of
-    /// `component.listen` and the addresses in `[clients]` names one address then. Default none.
+    /// Up to 16 additional IP addresses on which the node accepts bridges and clients, on the same ports. If this is
+    /// set, `component.listen` and the listeners in `[clients]` must not use a wildcard address. Default none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also_at: Vec<IpAddr>,
 }
@@ -124,20 +126,20 @@ pub struct Component {
     /// Address and port of the direct TLS listener. Default `[::]:5223`.
     #[serde(default = "component_listen")]
     pub listen: SocketAddr,
-    /// PEM file with the certificate that components are shown, followed by intermediates if there are any.
-    /// No default. Read again when its content changes.
+    /// PEM file with the certificate presented to components, followed by any intermediate certificates. No default.
+    /// The file is reloaded when it changes.
     pub certificate: PathBuf,
-    /// PEM file with the certificate's private key. No default. Read again when its content changes.
+    /// PEM file with the certificate's private key. No default. The file is reloaded when it changes.
     pub key: PathBuf,
-    /// PEM file with the issuing CAs, intermediates first, shown after the certificate. Default none.
+    /// PEM file with the issuing CAs, intermediates first. They are sent after the certificate. Default none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chain: Option<PathBuf>,
     /// Address and port of a second listener without TLS; must be a loopback address. Default none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_listen: Option<SocketAddr>,
-    /// PEM file with the CAs of bridges' certificates. With it a bridge must show, beside its secret, a certificate of
-    /// theirs that is valid for its own name, such as `cb1.example.test`. Default none: no certificate is asked for. Read
-    /// again when its content changes.
+    /// PEM file with the CAs that issue bridge certificates. If this is set, a bridge needs both its secret and a
+    /// certificate for its name, such as `cb1.example.test`. Default none: no certificate is requested. The file is
+    /// reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<PathBuf>,
     /// IP addresses and networks of the proxies that send the address of a bridge by the PROXY protocol, version 1 or 2; at
@@ -146,60 +148,63 @@ pub struct Component {
     pub trusted_proxies: Vec<Network>,
 }
 
-/// `[clients]`: the listeners for XMPP clients, which are off without this section. They show the component certificate.
+/// `[clients]`: the listeners for XMPP clients, which are disabled without this section. They use the component
+/// certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clients {
-    /// Address and port of the listener where clients ask for TLS (STARTTLS), or `"off"`. Default `[::]:5222`.
+    /// Address and port of the STARTTLS listener, or `"off"`. Default `[::]:5222`.
     #[serde(with = "listen_or_off")]
     pub listen: Option<SocketAddr>,
     /// Address and port of the direct TLS listener (XEP-0368), or `"off"`. Default `[::]:5221`.
     #[serde(with = "listen_or_off")]
     pub direct_listen: Option<SocketAddr>,
-    /// Address and port where browsers connect by WebSocket (RFC 7395) or BOSH, inside TLS, or `"off"`. Default `"off"`.
+    /// Address and port of the HTTPS listener for WebSocket (RFC 7395) and BOSH, or `"off"`. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub websocket_listen: Option<SocketAddr>,
-    /// Address and port of the same without TLS, for proxies that end TLS, or `"off"`. Only `clients.trusted_proxies` get a
-    /// stream there. Default `"off"`.
+    /// Address and port of the plain HTTP listener for proxies that terminate TLS, or `"off"`. Only
+    /// `clients.trusted_proxies` can open streams on it. Default `"off"`.
     #[serde(with = "listen_or_off", skip_serializing_if = "Option::is_none")]
     pub http_listen: Option<SocketAddr>,
-    /// IP addresses and networks of [proxies](../how-to/proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most 256. The address that
-    /// they report for a client is the one that is counted, limited and logged. Default none.
+    /// IP addresses and networks of [proxies](../how-to/proxies.md), such as `["192.0.2.7", "10.0.0.0/8"]`; at most
+    /// 256. Limits and logs use the client address that these proxies report. Default none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trusted_proxies: Vec<Network>,
-    /// The listeners at which these proxies report it by the PROXY protocol, version 1 or 2: any of `"listen"`,
-    /// `"direct_listen"`, `"websocket_listen"` and `"http_listen"`. Default none: they report it by `X-Forwarded-For`.
+    /// The listeners on which trusted proxies send the client address by the PROXY protocol, version 1 or 2: any of
+    /// `"listen"`, `"direct_listen"`, `"websocket_listen"` and `"http_listen"`. Default none: the address is read from
+    /// `X-Forwarded-For`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub proxy_protocol: Vec<Listener>,
-    /// What happens when a stream asks for a resource that another stream uses: `replace` ends the older stream,
-    /// `refuse` refuses the newer one, `rename` gives it another resource. Default `replace`.
+    /// The action when a client requests a resource that is in use: `replace` closes the older stream, `refuse` rejects
+    /// the newer stream, and `rename` assigns a different resource to the newer stream. Default `replace`.
     pub on_conflict: OnConflict,
-    /// Resources that a user may have at once. Default 16; 1 to 1 000.
+    /// Maximum number of concurrent resources per user. Default 16; 1 to 1 000.
     pub resources: u32,
-    /// Users that this node adds to the cluster at most. Default 10 000; 1 to 1 000 000.
+    /// Maximum number of users in the cluster. At this limit, the node rejects new users. Default 10 000; 1 to 1 000
+    /// 000.
     pub users: u32,
-    /// Stanzas that the node reads from one stream of a client per second; more must wait, and none is refused. Default
-    /// none; 1 to 1 000 000.
+    /// Rate limit for one client stream, in stanzas per second. Excess stanzas are delayed, not rejected. Default none;
+    /// 1 to 1 000 000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stanzas_per_second: Option<u32>,
-    /// Bytes that the node reads from one stream of a client per second. Default none; 1 024 to 1 073 741 824.
+    /// Rate limit for one client stream, in bytes per second. Default none; 1 024 to 1 073 741 824.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<u64>,
-    /// How long a client may be silent before it gets a ping, which it has 10 s to answer. Default
+    /// Idle time after which the node pings a client. The client must respond within 10 s. Default
     /// `timing.idle_timeout`; 5s to 24h. XEP-0478 announces it as `idle-seconds`.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
     )]
     pub idle_timeout: Option<Duration>,
-    /// How long a client may be silent before TCP asks whether its host is there. Default half of
-    /// `clients.idle_timeout`, or 15s; 1s to 2h.
+    /// Idle time after which TCP keepalive probes are sent to a client. Default half of `clients.idle_timeout`, or 15s;
+    /// 1s to 2h.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
     )]
     pub keepalive: Option<Duration>,
-    /// How long the session of a client waits to be resumed (XEP-0198), if the client asks for no time. Default
+    /// Resumption timeout (XEP-0198) for a client that does not request a specific timeout. Default
     /// `timing.detach_timeout`; 1s to 24h, and at least `timing.quorum_grace`. If neither key is set, the session waits
     /// 10m after its node has failed.
     #[serde(
@@ -207,34 +212,35 @@ pub struct Clients {
         skip_serializing_if = "Option::is_none"
     )]
     pub detach_timeout: Option<Duration>,
-    /// The longest time that a client gets if it asks for one (`max` of XEP-0198). Default `clients.detach_timeout`; 1s to
-    /// 24h, and at least `clients.detach_timeout`. With less than 10m, no session waits longer after its node has failed.
+    /// Maximum resumption timeout that a client can request (`max` in XEP-0198). Default `clients.detach_timeout`; 1s
+    /// to 24h, and at least `clients.detach_timeout`. A value below 10m also limits the timeout after a node failure.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
     )]
     pub detach_timeout_max: Option<Duration>,
-    /// Whether a client may send its password itself (PLAIN, inside TLS), which costs this node milliseconds a login. Default
+    /// Whether clients may use SASL PLAIN inside TLS. Each such login uses a few milliseconds of CPU time. Default
     /// `false`.
     pub plain: bool,
-    /// Whether clients may log in without a password (ANONYMOUS). Each gets a temporary user with a random name, which ends
-    /// with its session. Default `false`.
+    /// Whether clients may log in without a password (ANONYMOUS). Each client gets a temporary user with a random name,
+    /// which is deleted when the session ends. Default `false`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub anonymous: bool,
-    /// Temporary users that this node adds to the cluster at most; those of all nodes count. Default 1 000; 1 to 100 000.
+    /// Maximum number of temporary users in the cluster. At this limit, the node rejects anonymous logins. Default 1
+    /// 000; 1 to 100 000.
     #[serde(skip_serializing_if = "is_usual_anonymous")]
     pub anonymous_users: u32,
-    /// Temporary users at once whose clients connected from one IP address. Behind a proxy that is not trusted, all
-    /// clients have its address. Default half of `clients.anonymous_users`; 1 to 100 000.
+    /// Maximum number of temporary users per IP address. All clients behind an untrusted proxy share the proxy's
+    /// address. Default half of `clients.anonymous_users`; 1 to 100 000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anonymous_per_address: Option<u32>,
     /// PEM file with the CAs of users' certificates. A client whose certificate contains a user's address
-    /// (`id-on-xmppAddr`) needs no password (EXTERNAL). Default none: no certificate is asked for. Read again when its
-    /// content changes.
+    /// (`id-on-xmppAddr`) needs no password (EXTERNAL). Default none: no certificate is requested. The file is reloaded
+    /// when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<PathBuf>,
-    /// Origins of the web pages that may connect by WebSocket or BOSH, such as `https://meet.example.test`; at most 64. Programs that are
-    /// no browsers send none, and may connect. Default all.
+    /// Origins of the web pages that may connect by WebSocket or BOSH, such as `https://meet.example.test`; at most 64.
+    /// Clients that send no origin, such as native apps, are always allowed. Default all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub websocket_origins: Vec<String>,
     /// The tokens that clients without a password need; see `[clients.token]`. Default none.
@@ -302,19 +308,19 @@ pub struct Peer {
     pub listen: SocketAddr,
     /// Host and port at which the other nodes reach this one. No default.
     pub advertise: HostPort,
-    /// PEM file with the node's certificate. With `ca` it comes from the cluster's internal CA, for server and client
-    /// use, with the URI name `xmpp-cluster:node/<name>`; with `trust` it needs no such name and may serve all nodes.
-    /// No default. Read again when its content changes.
+    /// PEM file with the node's certificate. With `ca`, it must be issued by the cluster's internal CA for server and
+    /// client use, and contain the URI `xmpp-cluster:node/<name>`. With `trust`, the URI is not required and all nodes
+    /// can share one certificate. No default. The file is reloaded when it changes.
     pub certificate: PathBuf,
-    /// PEM file with the certificate's private key. No default. Read again when its content changes.
+    /// PEM file with the certificate's private key. No default. The file is reloaded when it changes.
     pub key: PathBuf,
-    /// PEM file with the cluster's internal CA; several certificates while a CA is being replaced. Default none; this or
-    /// `trust` must be given. Read again when its content changes.
+    /// PEM file with the cluster's internal CA; several certificates while a CA is being replaced. Default none; this
+    /// or `trust` is required. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
-    /// PEM file with the certificates of the other nodes, each trusted by itself, whoever issued it, until it expires. What
-    /// is issued by a CA in it is not trusted for that. Needs `admin.listen = "off"`. Default none. Read again when its content
-    /// changes.
+    /// PEM file with the certificates of the other nodes. Each is trusted until it expires, regardless of its issuer.
+    /// Listing a CA does not by itself make the certificates that it issued trusted. Requires `admin.listen = "off"`.
+    /// Default none. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<PathBuf>,
     /// DNS names of nodes, at most 64: a certificate that a CA in `trust` issued for one of them is trusted too. Default
@@ -370,15 +376,16 @@ pub struct Web {
     /// `127.0.0.1:8445`.
     #[serde(with = "listen_or_off")]
     pub listen: Option<SocketAddr>,
-    /// PEM file with the certificate that browsers are shown, followed by intermediates if there are any. Default that of
-    /// `[component]`. Read again when its content changes.
+    /// PEM file with the certificate presented to browsers, followed by any intermediate certificates. Default that of
+    /// `[component]`. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<PathBuf>,
-    /// PEM file with the certificate's private key. Default that of `[component]`. Read again when its content changes.
+    /// PEM file with the certificate's private key. Default that of `[component]`. The file is reloaded when it
+    /// changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
     /// File with the users who may log in, written by `xmpp web add`; it may be missing. Default `web-passwords` in
-    /// `node.dir`. Read again when it changes.
+    /// `node.dir`. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub passwords: Option<PathBuf>,
 }
@@ -399,19 +406,20 @@ impl Default for Web {
 #[serde(default, deny_unknown_fields)]
 pub struct Cluster {
     /// Cluster id that this node expects: 1 to 64 bytes of letters, digits, `-`, `_` and `.`. A node refuses to
-    /// initialise or join a cluster of another id. Default none: it takes the first one it is given, for life.
+    /// initialise or join a cluster of another id. Default none: the node permanently adopts the ID of its first
+    /// cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Peer addresses (`host:7222`) through which an empty node asks to join, at most 16. Default none: it waits
     /// for `initialize` or `join`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<HostPort>,
-    /// File with the key that secrets are sealed under in log and snapshots: 32 bytes, raw or as 64 hexadecimal
-    /// digits. Default none: the first node makes one, and each new member gets it from the cluster.
+    /// File with the key that encrypts secrets in the log and the snapshots: 32 bytes, raw or as 64 hexadecimal digits.
+    /// Default none: the first node generates one, and each new member gets it from the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sealing_key: Option<PathBuf>,
-    /// Directory with the [CAs](../how-to/pki.md#the-clusters-own-cas) that `xmpp init` has made. With it the node can invite hosts, and
-    /// renews its certificate for clients. Default none.
+    /// Directory with the [CAs](../how-to/pki.md#the-clusters-own-cas) created by `xmpp init`. The node uses them to
+    /// invite hosts and to renew the certificate that it presents to clients. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_dir: Option<PathBuf>,
 }

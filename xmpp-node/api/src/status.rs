@@ -131,7 +131,7 @@ pub struct NodeStatus {
     /// Why it has stopped, if its state differs from that of other members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub divergence: Option<Divergence>,
-    /// Whether it refuses new streams, as `drain` asked it to.
+    /// Whether the node is draining and rejects new streams.
     pub draining: bool,
     /// The other members, sorted by name.
     pub peers: Vec<PeerStatus>,
@@ -140,7 +140,7 @@ pub struct NodeStatus {
     /// Recently refused names that no bridge has, sorted; at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strangers: Vec<StrangerStatus>,
-    /// Why it has recently kept clients out; one entry for each cause.
+    /// Recently rejected client connections, grouped by cause.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_refusals: Vec<ClientRefusal>,
     /// What happened to the accepted stanzas.
@@ -168,13 +168,13 @@ pub struct NodeStatus {
     /// The level of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<LevelStatus>,
-    /// What it offers to web apps, and who is there.
+    /// Settings and usage of web apps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_apps: Option<WebAppStatus>,
     /// The budgets of modules, from level 5 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<LimitUsage>,
-    /// The domains whose settings the cluster has.
+    /// The domains with replicated settings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<crate::admin::DomainStatus>,
     /// Jitsi Meet, if it is set up.
@@ -189,7 +189,7 @@ pub struct NodeStatus {
     /// The keys of its configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,
-    /// How full the resources are that fill up: disks, budgets, quotas and the backup volume.
+    /// Usage of disks, budgets, quotas and the backup volume.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<Capacity>,
 }
@@ -281,7 +281,7 @@ pub struct BridgeStatus {
     pub name: String,
     /// Its address: `<name>.<domain>`.
     pub jid: String,
-    /// The node that serves its stream; of several streams the oldest. None without a stream.
+    /// The node that serves the bridge's oldest stream; absent if there is no stream.
     pub attached: Option<Attachment>,
     /// Whether several connections may serve it at once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -289,14 +289,14 @@ pub struct BridgeStatus {
     /// All streams of a shared bridge, oldest first; at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub connections: Vec<ConnectionStatus>,
-    /// State of its session; of several sessions the best.
+    /// The state of the bridge's healthiest session.
     pub state: BridgeState,
     /// When `state` last changed; none for an absent bridge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Stanzas that wait for it in all its sessions.
+    /// Maximum number of stanzas queued for it in all its sessions.
     pub queue: QueueStatus,
-    /// The most that may wait for it in all its sessions; none for an absent bridge.
+    /// The total queue limit of the bridge's sessions; none for an absent bridge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub room: Option<QueueStatus>,
     /// Generations of its one or two valid secrets, ascending.

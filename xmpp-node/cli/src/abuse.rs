@@ -3,13 +3,13 @@
 mod shown;
 
 use clap::{Args, Subcommand};
-use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Response, Secret, UploadedFile};
+use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Secret, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
 
 use super::confirm::{Erasure, InScripts, is_interactive};
 use super::user::{details, is_unknown};
-use super::{Answer, Failure, Output, done, odd, prompt};
+use super::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AbuseCommand {
@@ -101,10 +101,10 @@ impl AbuseCommand {
         output: Output,
     ) -> Result<Answer, Failure> {
         match self {
-            Self::Top { limit } => match client.call(&Request::TopConsumers { limit }).await? {
-                Response::TopConsumers(all) => Answer::of(output, &all, || shown::consumers(&all)),
-                other => Err(odd(&other)),
-            },
+            Self::Top { limit } => {
+                let all = client.request(call::TopConsumers { limit }).await?;
+                Answer::of(output, &all, || shown::consumers(&all))
+            }
             Self::FindMessages {
                 owner,
                 with,
@@ -141,22 +141,20 @@ impl AbuseCommand {
                 done(client, output, &Request::DeleteMessage { owner, id }, &text).await
             }
             Self::ShowFile { url } => {
-                let found = file(
-                    client,
-                    &Request::ShowFile {
+                let found = client
+                    .request(call::ShowFile {
                         url: Secret::new(url),
-                    },
-                )
-                .await?;
+                    })
+                    .await?;
                 Answer::of(output, &found, || shown::file(&found) + "\n")
             }
             Self::DeleteFile { url, consent } => {
                 let url = Secret::new(url);
                 if consent.is_needed() {
-                    let found = file(client, &Request::ShowFile { url: url.clone() }).await?;
+                    let found = client.request(call::ShowFile { url: url.clone() }).await?;
                     confirm(&format!("This permanently erases {}", shown::file(&found)))?;
                 }
-                let deleted = file(client, &Request::DeleteFile { url }).await?;
+                let deleted = client.request(call::DeleteFile { url }).await?;
                 Answer::of(output, &deleted, || {
                     format!("Success: deleted {}\n", shown::file(&deleted))
                 })
@@ -187,25 +185,25 @@ impl AbuseCommand {
                 .await
             }
             Self::ListRooms { creator } => {
-                let found = rooms(client, &Request::ListCreatedRooms { creator }).await?;
+                let found = client.request(call::ListCreatedRooms { creator }).await?;
                 Answer::of(output, &found, || found.join("\n") + "\n")
             }
             Self::DestroyRooms { creator, consent } => {
                 let erasure = Erasure {
                     warning: format!("All rooms created by {creator} will be removed"),
                     targets: &[],
-                    rooms: &rooms(
-                        client,
-                        &Request::ListCreatedRooms {
+                    rooms: &client
+                        .request(call::ListCreatedRooms {
                             creator: creator.clone(),
-                        },
-                    )
-                    .await?,
+                        })
+                        .await?,
                     word: "destroy",
                     in_scripts: InScripts::Proceeds,
                 };
                 erasure.confirm(client, consent.yes).await?;
-                let ended = rooms(client, &Request::DestroyCreatedRooms { creator }).await?;
+                let ended = client
+                    .request(call::DestroyCreatedRooms { creator })
+                    .await?;
                 Answer::of(output, &ended, || {
                     ended
                         .iter()
@@ -233,22 +231,5 @@ fn confirm(warning: &str) -> Result<(), Failure> {
 }
 
 async fn messages(client: &AdminClient, search: MessageSearch) -> Result<MessagePage, Failure> {
-    match client.call(&Request::FindMessages(search.into())).await? {
-        Response::Messages(page) => Ok(page),
-        other => Err(odd(&other)),
-    }
-}
-
-async fn file(client: &AdminClient, request: &Request) -> Result<UploadedFile, Failure> {
-    match client.call(request).await? {
-        Response::File(file) => Ok(file),
-        other => Err(odd(&other)),
-    }
-}
-
-async fn rooms(client: &AdminClient, request: &Request) -> Result<Vec<String>, Failure> {
-    match client.call(request).await? {
-        Response::RoomAddresses(rooms) => Ok(rooms),
-        other => Err(odd(&other)),
-    }
+    Ok(client.request(call::FindMessages(search.into())).await?)
 }

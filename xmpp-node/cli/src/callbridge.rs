@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use xmpp_files::secret::Readings;
-use xmpp_node_api::admin::{Bridge, ErrorCode, Request, Response, Secret};
+use xmpp_node_api::admin::{Bridge, ErrorCode, Request, Response, Secret, call};
 use zeroize::Zeroizing;
 
 use self::limits::{LimitOptions, Set, bounds, limits_after};
@@ -17,7 +17,7 @@ use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::prompt::{self, first_reading, readings};
 use super::target::Target;
-use super::{Answer, Failure, Output, done, managed, odd, typed_name};
+use super::{Answer, Failure, Output, done, managed, typed_name};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
@@ -122,7 +122,7 @@ impl CallbridgeCommand {
                 shared,
             } => {
                 let secret = secret_file.as_deref().map(readings).transpose()?;
-                let mut bridge = bridge_in(put(client, &name, secret).await?)?;
+                let mut bridge = put(client, &name, secret).await?;
                 if shared && !bridge.shared {
                     client.call(&Request::ShareBridge { name, shared }).await?;
                     bridge.shared = true;
@@ -135,7 +135,8 @@ impl CallbridgeCommand {
             }
             Self::Rotate { name, secret_file } => {
                 let secret = secret_file.as_deref().map(first_reading).transpose()?;
-                one(client, output, &Request::RotateBridge { name, secret }).await
+                let bridge = client.request(call::RotateBridge { name, secret }).await?;
+                Answer::of(output, &bridge, || render(&bridge))
             }
             Self::List { reveal } => {
                 let bridges = list(client, reveal).await?;
@@ -286,20 +287,20 @@ async fn put(
     client: &AdminClient,
     name: &str,
     secret: Option<Readings>,
-) -> Result<Response, ClientError> {
-    let request = |secret: Option<&Zeroizing<String>>| Request::PutBridge {
+) -> Result<Bridge, ClientError> {
+    let request = |secret: Option<&Zeroizing<String>>| call::PutBridge {
         name: name.to_owned(),
         secret: secret.map(|secret| Secret::new(secret.to_string())),
     };
     let (first, former) = secret.map(|read| (read.first, read.former)).unzip();
     match (
-        client.call(&request(first.as_ref())).await,
+        client.request(request(first.as_ref())).await,
         former.flatten(),
     ) {
         (Err(ClientError::Refused(error)), Some(former))
             if error.code == ErrorCode::BridgeExists =>
         {
-            client.call(&request(Some(&former))).await
+            client.request(request(Some(&former))).await
         }
         (answer, _) => answer,
     }
@@ -329,29 +330,18 @@ fn unknown(name: &str, bridges: &[Bridge]) -> Failure {
     Failure::refused(format!("bridge {name} does not exist"), fix)
 }
 
-async fn one(client: &AdminClient, output: Output, request: &Request) -> Result<Answer, Failure> {
-    let bridge = bridge_in(client.call(request).await?)?;
-    Answer::of(output, &bridge, || render(&bridge))
-}
-
-fn accepted(name: &str, response: &Response, output: Output) -> Result<Answer, Failure> {
+fn accepted(
+    name: &str,
+    response: &impl serde::Serialize,
+    output: Output,
+) -> Result<Answer, Failure> {
     Answer::of(output, response, || {
         format!("Success: added {name} with the given secret\n")
     })
 }
 
-fn bridge_in(response: Response) -> Result<Bridge, Failure> {
-    match response {
-        Response::Bridge(bridge) => Ok(bridge),
-        other => Err(odd(&other)),
-    }
-}
-
 async fn list(client: &AdminClient, reveal: bool) -> Result<Vec<Bridge>, Failure> {
-    match client.call(&Request::ListBridges { reveal }).await? {
-        Response::Bridges(bridges) => Ok(bridges),
-        other => Err(odd(&other)),
-    }
+    Ok(client.request(call::ListBridges { reveal }).await?)
 }
 
 /// Prints one block for a bridge, with a line for each valid secret.

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use clap::Subcommand;
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Response, Upload};
+use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Upload, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -20,7 +20,7 @@ use super::home::node_file::NodeFile;
 use super::setup::success;
 use super::target::Target;
 use super::user::is_unknown;
-use super::{Answer, Failure, Output, managed, odd, room};
+use super::{Answer, Failure, Output, managed, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
@@ -134,21 +134,17 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
 }
 
 async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
-    match client.call(&Request::ShowChat {}).await? {
-        Response::Chat(chat) => Ok(*chat),
-        other => Err(odd(&other)),
-    }
+    Ok(*client.request(call::ShowChat {}).await?)
 }
 
 /// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only while they are enabled.
 async fn last_upload(client: &AdminClient, chat: &Chat) -> Result<Option<Upload>, Failure> {
     match client
-        .call(&Request::ShowUpload {})
+        .request(call::ShowUpload {})
         .await
         .map_err(Failure::from)
     {
-        Ok(Response::Upload(state)) => Ok(state.settings),
-        Ok(other) => Err(odd(&other)),
+        Ok(state) => Ok(state.settings),
         Err(failure) if is_unknown(&failure) => Ok(chat.upload.clone()),
         Err(failure) => Err(failure),
     }

@@ -6,12 +6,12 @@ use std::io::IsTerminal as _;
 
 use bytesize::ByteSize;
 use xmpp_node_api::admin::{
-    ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Request, Response, Settings,
+    ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Settings, call,
 };
 use xmpp_node_client::admin::AdminClient;
 
 use crate::user::is_unknown;
-use crate::{Failure, odd, prompt};
+use crate::{Failure, prompt};
 
 /// What a command does without a terminal and without `--yes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,10 +69,7 @@ impl Erasure<'_> {
         });
         let mut sum = ErasureSize::default();
         for scope in targets.chain(rooms) {
-            let size = match client.call(&Request::MeasureErasure(scope)).await? {
-                Response::ErasureSize(size) => size,
-                other => return Err(odd(&other)),
-            };
+            let size = client.request(call::MeasureErasure(scope)).await?;
             sum.users += size.users;
             sum.rooms += size.rooms;
             sum.messages += size.messages;
@@ -99,12 +96,11 @@ pub(crate) async fn current_settings(
 ) -> Result<Option<Settings>, Failure> {
     let domain = domain.map(str::to_owned);
     match client
-        .call(&Request::RevealSettings { domain })
+        .request(call::RevealSettings { domain })
         .await
         .map_err(Failure::from)
     {
-        Ok(Response::Settings(settings)) => Ok(Some(*settings)),
-        Ok(other) => Err(odd(&other)),
+        Ok(settings) => Ok(Some(*settings)),
         Err(failure) if is_unknown(&failure) => Ok(None),
         Err(failure) => Err(failure),
     }

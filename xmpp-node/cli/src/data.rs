@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use tokio::time::{Instant, interval_at, sleep};
-use xmpp_node_api::admin::{ErrorCode, Request, Response};
+use xmpp_node_api::admin::{Call, ErrorCode};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::progress;
 
@@ -51,10 +51,13 @@ impl DataCommand {
 }
 
 /// Repeats a request while the node restarts, or the cluster has no leader.
-async fn call(client: &AdminClient, request: &Request) -> Result<Response, ClientError> {
+async fn call<C: Call + Clone>(
+    client: &AdminClient,
+    request: &C,
+) -> Result<C::Response, ClientError> {
     let mut end = None;
     loop {
-        let answer = client.call(request).await;
+        let answer = client.request(request.clone()).await;
         let is_temporary = match &answer {
             Err(ClientError::Unreachable { obstacle, .. }) => *obstacle == Obstacle::Silence,
             Err(ClientError::Refused(it)) => matches!(
@@ -98,8 +101,4 @@ async fn with_progress<T>(
             },
         }
     }
-}
-
-fn unexpected() -> Failure {
-    Failure::Local("the node sent an unexpected response".to_owned())
 }

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Response,
-    Secret, Settings,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Secret,
+    Settings, call,
 };
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
@@ -20,7 +20,7 @@ use self::tokens::{TokenOptions, described};
 use super::confirm::{self, Erasure, InScripts};
 use super::setup::FirstDomain;
 use super::target::Target;
-use super::{Answer, Failure, Output, done, managed, odd, prompt, typed_name};
+use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 /// Arguments of `xmpp domain`.
 // With `args_conflicts_with_subcommands`, `xmpp domain --node DIR list` would set the domain `list`.
@@ -333,10 +333,7 @@ impl Change {
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Vec<DomainStatus>, Failure> {
-    match client.call(&Request::ListDomains {}).await? {
-        Response::Domains(domains) => Ok(domains),
-        other => Err(odd(&other)),
-    }
+    Ok(client.request(call::ListDomains {}).await?)
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
 //! `xmpp erasure`: lists, cancels and completes the erasures that wait for the end of a grace period.
 
 use clap::{Args, Subcommand};
-use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, Response};
+use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
 use super::confirm::{Erasure, InScripts, current_settings};
-use super::{Answer, Failure, Output, managed, odd, room};
+use super::{Answer, Failure, Output, managed, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ErasureCommand {
@@ -100,10 +100,7 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Fa
     {
         return Ok(Vec::new());
     }
-    match client.call(&Request::ListErasures {}).await? {
-        Response::Erasures(pending) => Ok(pending),
-        other => Err(odd(&other)),
-    }
+    Ok(client.request(call::ListErasures {}).await?)
 }
 
 /// Makes the former default room service the default again, unless there is another. `cancel_erasure` would leave it a further one.

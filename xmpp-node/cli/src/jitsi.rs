@@ -10,13 +10,13 @@ use std::net::IpAddr;
 
 use clap::Subcommand;
 use xmpp_node_api::admin::{
-    ErasureTarget, JitsiDetails, JitsiFeatures, JitsiStatus, Request, Response,
+    ErasureTarget, JitsiDetails, JitsiFeatures, JitsiStatus, Request, call,
 };
 use xmpp_node_client::admin::AdminClient;
 
 use super::confirm::{Erasure, InScripts};
 use super::target::Target;
-use super::{Answer, Failure, Output, done, managed, odd, room};
+use super::{Answer, Failure, Output, done, managed, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum JitsiCommand {
@@ -103,10 +103,7 @@ async fn owned(client: &AdminClient, status: &JitsiStatus) -> Result<Vec<Erasure
 }
 
 async fn details(client: &AdminClient) -> Result<JitsiDetails, Failure> {
-    match client.call(&Request::ShowJitsi {}).await? {
-        Response::Jitsi(details) => Ok(*details),
-        other => Err(odd(&other)),
-    }
+    Ok(*client.request(call::ShowJitsi {}).await?)
 }
 
 /// Each feature by the name that `--with` takes, and whether it is on.

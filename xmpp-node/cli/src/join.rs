@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response};
+use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response, call};
 use xmpp_node_api::status::{NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, REQUEST_TIMEOUT};
 use xmpp_node_client::progress::{say, told};
@@ -16,7 +16,7 @@ use xmpp_node_client::progress::{say, told};
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::home::cluster_file::ClusterFile;
-use super::{Answer, Failure, Output, enable, odd};
+use super::{Answer, Failure, Output, enable};
 
 /// How long an admitted node may make no visible progress. The transfer of a snapshot shows none.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
@@ -121,10 +121,7 @@ async fn give_up(
     status: &NodeStatus,
     discard: bool,
 ) -> Result<(), Failure> {
-    let users = match client.call(&Request::ListUsers {}).await? {
-        Response::Users(users) => users.len(),
-        other => return Err(odd(&other)),
-    };
+    let users = client.request(call::ListUsers {}).await?.len();
     let waiting = status.ledger.queued;
     let rooms = super::room::list(client).await?.rooms;
     let rooms = rooms.iter().filter(|room| room.persistent).count();
@@ -136,10 +133,7 @@ async fn give_up(
             "add --discard to delete this data; to keep it, create the cluster on this node with `xmpp cluster initialize`",
         ));
     }
-    let own = match client.call(&Request::ListBridges { reveal: true }).await? {
-        Response::Bridges(bridges) => bridges,
-        other => return Err(odd(&other)),
-    };
+    let own = client.request(call::ListBridges { reveal: true }).await?;
     let mut kept = BridgeFile::read(home)?;
     for bridge in own {
         if let Some(secret) = bridge

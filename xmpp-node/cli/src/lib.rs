@@ -66,7 +66,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use serde::Serialize;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::dns_name;
 
 use self::abuse::AbuseCommand;
@@ -500,11 +500,6 @@ async fn done(
 /// Reads a domain or the name of a bridge, in which capitals make no difference.
 fn typed_name(text: &str) -> Result<String, Infallible> {
     Ok(dns_name::normal(text))
-}
-
-/// The failure for a response of the wrong kind, which [`AdminClient::call`] rules out.
-fn odd(response: &Response) -> Failure {
-    Failure::Local(format!("unexpected response {response:?}"))
 }
 
 fn json(value: &impl Serialize) -> Result<String, Failure> {

@@ -1,11 +1,11 @@
 //! `xmpp cluster recover`: goes on with one member after a majority was lost for good.
 
-use xmpp_node_api::admin::{Request, Response, Survivors};
+use xmpp_node_api::admin::{Request, Survivors, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::text::loss;
 
 use super::backup::restore::begun;
-use super::{Answer, Failure, Output, odd, prompt};
+use super::{Answer, Failure, Output, prompt};
 
 /// Runs `xmpp cluster recover`.
 pub(super) async fn recover(
@@ -21,10 +21,7 @@ pub(super) async fn recover(
             "if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
         ));
     }
-    let survivors = match client.call(&Request::Survivors {}).await? {
-        Response::Survivors(survivors) => survivors,
-        other => return Err(odd(&other)),
-    };
+    let survivors = client.request(call::Survivors {}).await?;
     if let Some(better) = survivors.better().filter(|_| !discard) {
         return Err(Failure::refused(
             format!("{} has newer data than {}", better.name, survivors.name),

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use clap::Subcommand;
 use xmpp_node_api::admin::{
-    ErasureTarget, MAX_PAGE, Request, Response, Room, RoomDetails, RoomSettings, Rooms, Search,
+    ErasureTarget, MAX_PAGE, Request, Room, RoomDetails, RoomSettings, Rooms, Search, call,
 };
 use xmpp_node_client::admin::AdminClient;
 
@@ -17,7 +17,7 @@ pub(super) use self::service::pending_erasures;
 use super::confirm::{Erasure, InScripts};
 use super::terminal::inline;
 use super::user::{is_unknown, newer};
-use super::{Answer, Failure, Output, done, managed, odd, typed_name};
+use super::{Answer, Failure, Output, done, managed, typed_name};
 
 /// The fix for a cluster without a room service.
 pub(super) const SERVE: &str = "run `xmpp room serve`";
@@ -198,10 +198,10 @@ impl RoomCommand {
                     }
                 })
             }
-            Self::Show { name } => match client.call(&Request::ShowRoom { name }).await? {
-                Response::Room(details) => Answer::of(output, &details, || render(&details)),
-                other => Err(odd(&other)),
-            },
+            Self::Show { name } => {
+                let details = client.request(call::ShowRoom { name }).await?;
+                Answer::of(output, &details, || render(&details))
+            }
             Self::Remove { name, yes } => {
                 let warning = format!(
                     "The room {name} will be removed, with its settings, members and history"
@@ -275,10 +275,7 @@ fn warning(rooms: &Rooms) -> Option<String> {
 
 pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
     match find(client, String::new()).await {
-        Err(failure) if is_unknown(&failure) => match client.call(&Request::ListRooms {}).await? {
-            Response::Rooms(rooms) => Ok(rooms),
-            other => Err(odd(&other)),
-        },
+        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
         other => other,
     }
 }
@@ -292,10 +289,7 @@ async fn find(client: &AdminClient, text: String) -> Result<Rooms, Failure> {
     };
     let mut rooms = Vec::new();
     loop {
-        let mut page = match client.call(&Request::FindRooms(search.clone())).await? {
-            Response::RoomPage(page) => page,
-            other => return Err(odd(&other)),
-        };
+        let mut page = client.request(call::FindRooms(search.clone())).await?;
         rooms.append(&mut page.rooms.rooms);
         search.after = page.next;
         if search.after.is_none() {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
-use xmpp_node_api::admin::{Request, Response, Storage};
+use xmpp_node_api::admin::{Request, Storage, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
@@ -15,7 +15,7 @@ use xmpp_node_client::text::store_text;
 use super::chat::require_level;
 use super::confirm::current_settings;
 use super::user::newer;
-use super::{Answer, Failure, Output, managed, odd, prompt};
+use super::{Answer, Failure, Output, managed, prompt};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
@@ -72,14 +72,13 @@ impl StoreCommand {
     ) -> Result<Answer, Failure> {
         match self {
             Self::Show => show(&client.status().await?, "", output),
-            Self::Usage => match client
-                .call(&Request::ShowStorage {})
-                .await
-                .map_err(|it| newer(it.into()))?
-            {
-                Response::Storage(storage) => Answer::of(output, &storage, || usage(&storage)),
-                other => Err(odd(&other)),
-            },
+            Self::Usage => {
+                let storage = client
+                    .request(call::ShowStorage {})
+                    .await
+                    .map_err(|it| newer(it.into()))?;
+                Answer::of(output, &storage, || usage(&storage))
+            }
             Self::Move(wanted) => wanted.execute(client, output).await,
             Self::AcceptGap { yes } => {
                 let store = client.status().await?.store;

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use xmpp_doctor::archive::new_file;
 use xmpp_doctor::status::findings;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::call;
 use xmpp_node_api::config::Config;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
@@ -266,12 +266,11 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
     bundle.add_rendered("status.txt", "xmpp cluster status, xmpp status", &status);
     let found = findings(&status, Timestamp::from(SystemTime::now()));
     bundle.add("findings.json", "problems found in the status", &found);
-    match in_time(client.call(&Request::ListBridges { reveal: false })).await {
-        Ok(Response::Bridges(bridges)) => {
+    match in_time(client.request(call::ListBridges { reveal: false })).await {
+        Ok(bridges) => {
             let bridges: Vec<_> = bridges.iter().map(BridgeFacts::from).collect();
             bundle.add("bridges.json", "list_bridges, without secrets", &bridges);
         }
-        Ok(_) => bundle.lacks("bridges.json", "unexpected response"),
         Err(why) => bundle.lacks("bridges.json", why),
     }
     Some(status)

@@ -225,7 +225,7 @@ async fn the_exit_code_tells_a_refusal_from_bad_usage_and_from_silence() {
     assert_eq!(refused.exit_code(), 1);
     assert_eq!(
         refused.print(Output::Text),
-        "Error: this node does not lead; xmpp1 does\nFix: ask xmpp1\n"
+        "Error: this node is not the leader; the leader is xmpp1\nFix: ask xmpp1\n"
     );
     assert!(
         refused

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{ErrorCode, Request, Response, Secret, WebAccount, WebRole};
+use xmpp_node_api::admin::{ErrorCode, Request, Secret, WebAccount, WebRole, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_web::{Role, passwords};
 
 use super::target::Target;
 use super::user::new_password;
-use super::{Answer, Failure, Output, odd};
+use super::{Answer, Failure, Output};
 use xmpp_node::settings::PASSWORDS;
 
 #[derive(Debug, Subcommand)]
@@ -231,10 +231,7 @@ impl Accounts {
             replicated: false,
         };
         match &self.cluster {
-            Some(client) => match client.call(&Request::ListWebAccounts {}).await? {
-                Response::WebAccounts(all) => Ok(all),
-                other => Err(odd(&other)),
-            },
+            Some(client) => Ok(client.request(call::ListWebAccounts {}).await?),
             None if !self.file.exists() => Ok(Vec::new()),
             None => Ok(passwords::list(&self.file)
                 .map_err(fault)?

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, Request, Response};
+use xmpp_node_api::admin::{AdminError, Call, Payload, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
 
 use crate::tls::unchecked_name;
@@ -89,13 +89,15 @@ impl AdminClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn status(&self) -> Result<NodeStatus, ClientError> {
-        match self.call(&Request::Status {}).await? {
-            Response::Status(status) => Ok(*status),
-            _ => Err(ClientError::Malformed {
-                at: self.endpoint.name(),
-                reason: "no status".to_owned(),
-            }),
-        }
+        Ok(*self.request(call::Status {}).await?)
+    }
+
+    /// Sends a request of [`mod@call`] and returns its declared response type.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request<C: Call>(&self, call: C) -> Result<C::Response, ClientError> {
+        unpack(&self.endpoint.name(), self.call(&call.into()).await?)
     }
 
     async fn exchange(&self, request: &Request) -> Result<(bool, Bytes), ClientError> {
@@ -175,6 +177,17 @@ impl AdminClient {
     }
 }
 
+/// Unwraps a response of the node `at`, for wrappers of [`AdminClient::call`].
+///
+/// # Errors
+/// [`ClientError::Malformed`] if the response has another type.
+pub fn unpack<T: Payload>(at: &str, response: Response) -> Result<T, ClientError> {
+    T::unpack(response).ok_or_else(|| ClientError::Malformed {
+        at: at.to_owned(),
+        reason: "unexpected type".to_owned(),
+    })
+}
+
 /// A connection of either kind.
 trait Connected: AsyncRead + AsyncWrite + Unpin + Send {}
 
@@ -239,7 +252,7 @@ pub enum ClientError {
     #[error(transparent)]
     Refused(AdminError),
     /// This version does not understand the response.
-    #[error("{at}: the answer makes no sense: {reason}")]
+    #[error("{at}: invalid response: {reason}")]
     Malformed {
         /// The endpoint.
         at: String,

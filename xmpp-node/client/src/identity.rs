@@ -147,13 +147,13 @@ pub enum IdentityError {
     #[error("the certificate cannot be read")]
     Unreadable,
     /// It has no name `xmpp-cluster:...`, as certificates of bridges and public certificates.
-    #[error("the certificate bears no role (no URI name xmpp-cluster:...)")]
+    #[error("the certificate has no role (no URI name xmpp-cluster:...)")]
     NoRole,
     /// It has several names `xmpp-cluster:...`.
-    #[error("the certificate bears more than one role")]
+    #[error("the certificate has more than one role")]
     ManyRoles,
     /// The name contains an unknown role.
-    #[error("the certificate bears the unknown role {0:?}")]
+    #[error("the certificate has the unknown role {0:?}")]
     UnknownRole(String),
 }
 

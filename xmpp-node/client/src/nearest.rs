@@ -12,7 +12,7 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
     let nearest = alike.iter().take_while(|(likeness, _)| *likeness == best);
     let nearest: Vec<&str> = nearest.take(MOST).map(|(_, known)| *known).collect();
     match nearest.is_empty() {
-        true => format!("`{list}` shows those that there are"),
+        true => format!("`{list}` lists the valid names"),
         false => format!("did you mean {}? `{list}` shows all", nearest.join(" or ")),
     }
 }
@@ -33,7 +33,7 @@ mod tests {
         assert_eq!(told("cb3"), "did you mean cb1 or cb2? `list` shows all");
         assert_eq!(told("recordre"), "did you mean recorder? `list` shows all");
         for none in ["x", "streamer", ""] {
-            assert_eq!(told(none), "`list` shows those that there are", "{none}");
+            assert_eq!(told(none), "`list` lists the valid names", "{none}");
         }
     }
 }

@@ -37,7 +37,9 @@ use std::io::BufRead;
 use tokio::time::timeout;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Member as Named, Request, Response, Survivors};
+use xmpp_node_api::admin::{
+    AdminError, Call, ErrorCode, Member as Named, Request, Response, Runs, Survivors, call,
+};
 
 use super::{Control, WriteBackup};
 use crate::node::Node;
@@ -65,64 +67,14 @@ impl Control for Node {
     }
 }
 
-/// Whether the answer depends on this node's copy of the state, which may lack what was just changed through another node.
-const fn reads_state(request: &Request) -> bool {
-    matches!(
-        request,
-        Request::ListBridges { .. }
-            | Request::RotateBridge { .. }
-            | Request::ListUsers {}
-            | Request::FindUsers(_)
-            | Request::ShowUser { .. }
-            | Request::SetUser { .. }
-            | Request::DisableUser { .. }
-            | Request::EnableUser { .. }
-            | Request::EndSession { .. }
-            | Request::FindRooms(_)
-            | Request::ShowStorage {}
-            | Request::PutUser { .. }
-            | Request::ListRooms {}
-            | Request::ShowRoom { .. }
-            | Request::CreateRoom { .. }
-            | Request::SetRoom { .. }
-            | Request::ShowLimits {}
-            | Request::SetLimits(_)
-            | Request::ShowContacts {}
-            | Request::RemoveUser { .. }
-            | Request::PutDomain { .. }
-            | Request::RemoveDomain { .. }
-            | Request::ListDomains {}
-            | Request::PutRoomService(_)
-            | Request::RemoveRoomService { .. }
-            | Request::SetJitsi(_)
-            | Request::RemoveJitsi {}
-            | Request::ShowJitsi {}
-            | Request::SetChat(_)
-            | Request::ShowChat {}
-            | Request::MoveStore { .. }
-            | Request::ScheduleErasure { .. }
-            | Request::CancelErasure { .. }
-            | Request::EraseNow { .. }
-            | Request::ListErasures {}
-            | Request::MeasureErasure(_)
-            | Request::LockOutUser { .. }
-            | Request::TopConsumers { .. }
-            | Request::FindMessages { .. }
-            | Request::DeleteMessage { .. }
-            | Request::ShowFile { .. }
-            | Request::DeleteFile { .. }
-            | Request::DeleteOfflineMessages { .. }
-            | Request::ListCreatedRooms { .. }
-            | Request::DestroyCreatedRooms { .. }
-            | Request::ShowUpload {}
-            | Request::Import(_)
-            | Request::Export { .. }
-            | Request::TryDirectory(_)
-            | Request::RevealSettings { .. }
-            | Request::PutWebAccount { .. }
-            | Request::RemoveWebAccount { .. }
-            | Request::ListWebAccounts {}
-    )
+/// An exhaustive `match` in which each arm must evaluate to the declared response type of its request.
+macro_rules! dispatch {
+    ($request:ident: $($variant:ident $fields:tt => $handler:expr,)*) => {
+        #[allow(clippy::unit_arg, reason = "a handler without a result evaluates to `()`")]
+        match $request {
+            $(Request::$variant $fields => Ok(call::$variant::respond($handler)),)*
+        }
+    };
 }
 
 impl Node {
@@ -131,190 +83,90 @@ impl Node {
             return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
         }
         let contact = &self.streams.contact;
-        if reads_state(&request) && contact.is_open() {
+        if request.runs() == Runs::CaughtUp && contact.is_open() {
             // Without a leader, the node answers with what it has.
             let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
-        match request {
-            Request::Status {} => {
+        dispatch! { request:
+            Status {} => {
                 let _ = timeout(contact.silence(), self.consensus.ask_unhealthy()).await;
-                return Ok(Response::Status(Box::new(self.status())));
-            }
-            Request::MayRestart { name } => {
+                self.status()
+            },
+            MayRestart { name } => {
                 let id = self.member(&Named::Name(name.clone()))?;
-                return Ok(Response::Decision(self.may_restart(id, &name).await));
-            }
-            Request::ListBridges { reveal } => {
-                return self.list_bridges(reveal).map(Response::Bridges);
-            }
-            Request::PutBridge { name, secret } => {
-                return self.put_bridge(&name, secret).await.map(Response::Bridge);
-            }
-            Request::RotateBridge { name, secret } => {
-                return self
-                    .rotate_bridge(&name, secret)
-                    .await
-                    .map(Response::Bridge);
-            }
-            Request::ListUsers {} => return Ok(Response::Users(self.list_users().await)),
-            Request::FindUsers(search) => {
-                return Ok(Response::UserPage(self.find_users(&search).await));
-            }
-            Request::ShowUser { name } => {
-                return Ok(Response::User(self.show_user(&name).await?.into()));
-            }
-            Request::SetUser {
-                name,
-                display_name,
-                groups,
-            } => self.set_user(&name, display_name, groups).await?,
-            Request::DisableUser { name } => self.disable_user(&name).await?,
-            Request::EnableUser { name } => self.enable_user(&name).await?,
-            Request::EndSession { name, resource } => self.end_session(&name, &resource).await?,
-            Request::PutUser {
-                name,
-                password,
-                replace,
-            } => self.put_user(&name, password, replace).await?,
-            Request::RemoveUser { name } => self.remove_user(&name).await?,
-            Request::ServeRooms {
-                domain,
-                creators,
-                owners,
-            } => self.serve_rooms(domain, &creators, &owners).await?,
-            Request::StopRooms {} => self.stop_rooms().await?,
-            Request::ListRooms {} => return Ok(Response::Rooms(self.list_rooms().await)),
-            Request::FindRooms(search) => {
-                return Ok(Response::RoomPage(self.find_rooms(&search).await));
-            }
-            Request::ShowStorage {} => return Ok(Response::Storage(self.storage().await?.into())),
-            Request::ShowRoom { name } => return self.show_room(&name).map(Response::Room),
-            Request::CreateRoom {
-                name,
-                settings,
-                affiliations,
-            } => self.put_room(&name, true, &settings, &affiliations).await?,
-            Request::SetRoom {
-                name,
-                settings,
-                affiliations,
-            } => {
-                self.put_room(&name, false, &settings, &affiliations)
-                    .await?
-            }
-            Request::DestroyRoom { name } => self.destroy_room(&name).await?,
-            Request::PutDomain { domain, keep } => {
-                self.put_domain(self.changed_domain(*domain, &keep)?)
-                    .await?
-            }
-            Request::RemoveDomain { name, users } => {
+                self.may_restart(id, &name).await
+            },
+            ListBridges { reveal } => self.list_bridges(reveal)?,
+            PutBridge { name, secret } => self.put_bridge(&name, secret).await?,
+            RotateBridge { name, secret } => self.rotate_bridge(&name, secret).await?,
+            ListUsers {} => self.list_users().await,
+            FindUsers(search) => self.find_users(&search).await,
+            ShowUser { name } => self.show_user(&name).await?,
+            SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups).await?,
+            DisableUser { name } => self.disable_user(&name).await?,
+            EnableUser { name } => self.enable_user(&name).await?,
+            EndSession { name, resource } => self.end_session(&name, &resource).await?,
+            PutUser { name, password, replace } => self.put_user(&name, password, replace).await?,
+            RemoveUser { name } => self.remove_user(&name).await?,
+            ServeRooms { domain, creators, owners } => self.serve_rooms(domain, &creators, &owners).await?,
+            StopRooms {} => self.stop_rooms().await?,
+            ListRooms {} => self.list_rooms().await,
+            FindRooms(search) => self.find_rooms(&search).await,
+            ShowStorage {} => self.storage().await?,
+            ShowRoom { name } => self.show_room(&name)?,
+            CreateRoom { name, settings, affiliations } => self.put_room(&name, true, &settings, &affiliations).await?,
+            SetRoom { name, settings, affiliations } => self.put_room(&name, false, &settings, &affiliations).await?,
+            DestroyRoom { name } => self.destroy_room(&name).await?,
+            PutDomain { domain, keep } => self.put_domain(self.changed_domain(*domain, &keep)?).await?,
+            RemoveDomain { name, users } => {
                 self.require_unused("name", &name)?;
                 self.remove_domain(&name, users).await?;
-            }
-            Request::ListDomains {} => return Ok(Response::Domains(self.list_domains())),
-            Request::PutRoomService(service) => self.put_room_service(&service).await?,
-            Request::RemoveRoomService { domain } => {
+            },
+            ListDomains {} => self.list_domains(),
+            PutRoomService(service) => self.put_room_service(&service).await?,
+            RemoveRoomService { domain } => {
                 self.require_unused("domain", &domain)?;
                 self.remove_room_service(&domain).await?;
-            }
-            Request::SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
-            Request::SetChat(wanted) => self.set_chat(&wanted).await?,
-            Request::MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
-            Request::ReportBackupVolume {
-                needed_bytes,
-                available_bytes,
-            } => self
-                .capacities
-                .report_backup_volume(needed_bytes, available_bytes),
-            Request::AcceptStoreGap {} => self.accept_store_gap().await?,
-            Request::ScheduleErasure {
-                targets,
-                grace_seconds,
-            } => self.schedule_erasure(&targets, grace_seconds).await?,
-            Request::CancelErasure { targets } => self.cancel_erasure(&targets).await?,
-            Request::EraseNow { targets } => self.erase_now(&targets).await?,
-            Request::ListErasures {} => return Ok(Response::Erasures(self.list_erasures())),
-            Request::MeasureErasure(scope) => {
-                return Ok(Response::ErasureSize(self.measure_erasure(&scope).await?));
-            }
-            Request::LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
-            Request::TopConsumers { limit } => {
-                return Ok(Response::TopConsumers(self.top_consumers(limit)));
-            }
-            Request::FindMessages(search) => {
-                return self.find_messages(&search).await.map(Response::Messages);
-            }
-            Request::DeleteMessage { owner, id } => self.delete_message(&owner, &id).await?,
-            Request::ShowFile { url } => return self.show_file(&url).await.map(Response::File),
-            Request::DeleteFile { url } => return self.delete_file(&url).await.map(Response::File),
-            Request::DeleteOfflineMessages { name, from } => {
-                self.delete_offline_messages(&name, from.as_deref()).await?
-            }
-            Request::ListCreatedRooms { creator } => {
-                return self.created_rooms(&creator).map(Response::RoomAddresses);
-            }
-            Request::DestroyCreatedRooms { creator } => {
-                return self
-                    .destroy_created_rooms(&creator)
-                    .await
-                    .map(Response::RoomAddresses);
-            }
-            Request::ShowUpload {} => return Ok(Response::Upload(Box::new(self.upload_state()))),
-            Request::ShowChat {} => return Ok(Response::Chat(Box::new(self.chat()))),
-            Request::Import(import) => {
-                return self
-                    .import(*import)
-                    .await
-                    .map(Box::new)
-                    .map(Response::Imported);
-            }
-            Request::Export { owner, after } => {
-                return self
-                    .export(&owner, after.as_deref())
-                    .await
-                    .map(Box::new)
-                    .map(Response::Exported);
-            }
-            Request::TryDirectory(wanted) => {
-                return self
-                    .try_directory(*wanted)
-                    .await
-                    .map(Box::new)
-                    .map(Response::DirectoryReport);
-            }
-            Request::Invite(wanted) => {
-                return self
-                    .invite(*wanted)
-                    .await
-                    .map(Box::new)
-                    .map(Response::Invitation);
-            }
-            Request::RevealSettings { domain } => {
-                return Ok(Response::Settings(
-                    self.reveal_settings(domain.as_deref()).into(),
-                ));
-            }
-            Request::PutWebAccount {
-                name,
-                password,
-                role,
-            } => self.put_web_account(name, password, role).await?,
-            Request::RemoveWebAccount { name } => self.remove_web_account(name).await?,
-            Request::ListWebAccounts {} => {
-                return Ok(Response::WebAccounts(self.list_web_accounts()));
-            }
-            Request::RemoveJitsi {} => self.remove_jitsi().await?,
-            Request::ShowJitsi {} => return Ok(Response::Jitsi(Box::new(self.jitsi_details()))),
-            Request::ShowLimits {} => return self.cluster_limits().map(Response::Limits),
-            Request::SetLimits(change) => {
-                return self.set_limits(change).await.map(Response::Limits);
-            }
-            Request::ShowContacts {} => return Ok(Response::Contacts(self.contacts())),
-            Request::SetContacts { addresses } => {
-                return self.set_contacts(addresses).await.map(Response::Contacts);
-            }
-            Request::Initialize { cluster_id } => self.initialize(&cluster_id).await?,
-            Request::Join { address, bridges } => {
+            },
+            SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
+            SetChat(wanted) => self.set_chat(&wanted).await?,
+            MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
+            ReportBackupVolume { needed_bytes, available_bytes } => {
+                self.capacities.report_backup_volume(needed_bytes, available_bytes)
+            },
+            AcceptStoreGap {} => self.accept_store_gap().await?,
+            ScheduleErasure { targets, grace_seconds } => self.schedule_erasure(&targets, grace_seconds).await?,
+            CancelErasure { targets } => self.cancel_erasure(&targets).await?,
+            EraseNow { targets } => self.erase_now(&targets).await?,
+            ListErasures {} => self.list_erasures(),
+            MeasureErasure(scope) => self.measure_erasure(&scope).await?,
+            LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
+            TopConsumers { limit } => self.top_consumers(limit),
+            FindMessages(search) => self.find_messages(&search).await?,
+            DeleteMessage { owner, id } => self.delete_message(&owner, &id).await?,
+            ShowFile { url } => self.show_file(&url).await?,
+            DeleteFile { url } => self.delete_file(&url).await?,
+            DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,
+            ListCreatedRooms { creator } => self.created_rooms(&creator)?,
+            DestroyCreatedRooms { creator } => self.destroy_created_rooms(&creator).await?,
+            ShowUpload {} => self.upload_state(),
+            ShowChat {} => self.chat(),
+            Import(import) => self.import(*import).await?,
+            Export { owner, after } => self.export(&owner, after.as_deref()).await?,
+            TryDirectory(wanted) => self.try_directory(*wanted).await?,
+            Invite(wanted) => self.invite(*wanted).await?,
+            RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
+            PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
+            RemoveWebAccount { name } => self.remove_web_account(name).await?,
+            ListWebAccounts {} => self.list_web_accounts(),
+            RemoveJitsi {} => self.remove_jitsi().await?,
+            ShowJitsi {} => self.jitsi_details(),
+            ShowLimits {} => self.cluster_limits()?,
+            SetLimits(change) => self.set_limits(change).await?,
+            ShowContacts {} => self.contacts(),
+            SetContacts { addresses } => self.set_contacts(addresses).await?,
+            Initialize { cluster_id } => self.initialize(&cluster_id).await?,
+            Join { address, bridges } => {
                 // A learner may ask again, since an earlier request may not have been finished.
                 if self.consensus.votes() {
                     return Err(failure(self, ConsensusError::AlreadyInitialized));
@@ -322,17 +174,17 @@ impl Node {
                 self.join(&address.to_string(), &bridges)
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::Reach { addresses } => self.reach(&addresses).await?,
-            Request::Survivors {} => {
+            },
+            Reach { addresses } => self.reach(&addresses).await?,
+            Survivors {} => {
                 let store_lacks = self.streams.store.lacks();
-                return Ok(Response::Survivors(Survivors {
+                Survivors {
                     store_lacks,
                     ..self.consensus.survivors().await
-                }));
-            }
-            Request::Recover {} => self.recover().await?,
-            Request::AddLearner { id, name, peer } => {
+                }
+            },
+            Recover {} => self.recover().await?,
+            AddLearner { id, name, peer } => {
                 let member = Member {
                     name,
                     peer: peer.to_string(),
@@ -341,16 +193,16 @@ impl Node {
                     .add_learner(id.0, member)
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::ChangeVoters { ids } => {
+            },
+            ChangeVoters { ids } => {
                 let ids: BTreeSet<u64> = ids.into_iter().map(|id| id.0).collect();
                 self.require_majority(&ids).await?;
                 self.consensus
                     .change_voters(ids)
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::RemoveMember { member } => {
+            },
+            RemoveMember { member } => {
                 let id = self.member(&member)?;
                 let rest = &self.consensus.voters() - &BTreeSet::from([id]);
                 self.require_majority(&rest).await?;
@@ -358,40 +210,40 @@ impl Node {
                     .remove_member(id)
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::TransferLeader { to } => {
+            },
+            TransferLeader { to } => {
                 let to = to.map(|to| self.member(&to)).transpose()?;
                 self.require_successor(to).await?;
                 self.consensus
                     .transfer_leader(to)
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::RaiseLevel { to } => {
+            },
+            RaiseLevel { to } => {
                 self.consensus
                     .raise_level(Level(to))
                     .await
                     .map_err(|error| failure(self, error))?;
-            }
-            Request::Drain { on } => self.drain(on).await?,
-            Request::RetireSecret { name, generation } => {
+            },
+            Drain { on } => self.drain(on).await?,
+            RetireSecret { name, generation } => {
                 self.retire_secret(&name, generation).await?;
-            }
-            Request::LimitBridge { name, limits } => self.limit_bridge(&name, limits).await?,
-            Request::ShareBridge { name, shared } => {
+            },
+            LimitBridge { name, limits } => self.limit_bridge(&name, limits).await?,
+            ShareBridge { name, shared } => {
                 let domain = self.bridge_domain(&name)?;
                 let share = Command::ShareBridge {
                     domain: &domain,
                     shared,
                 };
                 self.configure(&name, &share).await?;
-            }
-            Request::RemoveBridge { name } => {
+            },
+            RemoveBridge { name } => {
                 let domain = self.bridge_domain(&name)?;
                 self.configure(&name, &Command::RemoveBridge { domain: &domain })
                     .await?;
-            }
-            Request::Reload {} => {
+            },
+            Reload {} => {
                 let faults = self.reload();
                 if !faults.is_empty() {
                     return Err(
@@ -407,10 +259,9 @@ impl Node {
                     AdminError::new(ErrorCode::Invalid, text)
                         .with_fix("fix the configuration file; the previous settings remain in use")
                 })?;
-                return Ok(self.with_overridden_keys(reloaded).into());
-            }
+                self.with_overridden_keys(reloaded)
+            },
         }
-        Ok(Response::Done {})
     }
 
     async fn initialize(&self, cluster_id: &str) -> Result<(), AdminError> {

@@ -12,7 +12,7 @@ use axum::{Extension, Json, Router};
 use serde::de::IgnoredAny;
 use tokio::time::timeout;
 use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
 use xmpp_web::Role;
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
@@ -132,9 +132,7 @@ pub(crate) async fn fulfil(
 
 fn may_change(caller: &Caller, request: &Request) -> bool {
     match caller {
-        Caller::Peer(peer) if matches!(request, Request::ReportBackupVolume { .. }) => {
-            peer.role.may_back_up()
-        }
+        Caller::Peer(peer) if request.role() == RequiredRole::Backup => peer.role.may_back_up(),
         Caller::Peer(peer) => peer.role.may_change(),
         Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket(_) => true,

@@ -386,7 +386,7 @@ async fn over_tls_each_role_is_served_and_nobody_else() {
             ..Leaf::default()
         },
     );
-    let faults = TlsClient::load(&pki.client("bridge")).expect_err("it bears no role");
+    let faults = TlsClient::load(&pki.client("bridge")).expect_err("it has no role");
     assert_eq!(faults[0].key, "certificate");
     stop.cancel();
 }

@@ -26,7 +26,9 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use bytesize::ByteSize;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AdminError, ErasureScope, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{
+    AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
+};
 use xmpp_web::page::csrf;
 use xmpp_web::{Role, Site, Visitor};
 
@@ -85,15 +87,18 @@ impl Admin {
         fulfil(Arc::clone(&self.control), &self.caller(), request).await
     }
 
+    async fn request<C: Call>(&self, call: C) -> Result<C::Response, AdminError> {
+        let unexpected = || AdminError::new(ErrorCode::Internal, "unexpected response type");
+        Payload::unpack(self.ask(call.into()).await?).ok_or_else(unexpected)
+    }
+
     /// A paragraph that says how much data a change erases; empty if it erases none.
     async fn erased(&self, scope: ErasureScope) -> Result<Markup, Trouble> {
         // The dialog refuses such a visitor anyway.
         if !self.may_change() {
             return Ok(Markup::default());
         }
-        let Response::ErasureSize(size) = self.ask(Request::MeasureErasure(scope)).await? else {
-            return Err(Trouble::odd());
-        };
+        let size = self.request(call::MeasureErasure(scope)).await?;
         let amounts = size.described(|it| ByteSize(it).to_string());
         Ok(
             html! { @if let Some(amounts) = amounts { p { "This permanently erases " strong { (amounts) } "." } } },
@@ -184,17 +189,6 @@ impl FromRequestParts<Arc<dyn Control>> for Admin {
 /// Why a page cannot be shown. [`explain`] makes a page of it.
 #[derive(Clone)]
 struct Trouble(Box<AdminError>);
-
-impl Trouble {
-    /// An answer of the wrong kind.
-    fn odd() -> Self {
-        AdminError::new(
-            ErrorCode::Internal,
-            "the node returned an unexpected response",
-        )
-        .into()
-    }
-}
 
 impl From<AdminError> for Trouble {
     fn from(error: AdminError) -> Self {

@@ -1,6 +1,6 @@
 //! Gives a shorter retention of messages or files its grace period, or holds it back.
 
-use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Response};
+use xmpp_node_api::admin::{Chat, ErasureTarget, call};
 
 use super::Run;
 use crate::domains::Fault;
@@ -37,10 +37,8 @@ impl Run<'_> {
         &mut self,
         is_dropped: fn(&ErasureTarget) -> bool,
     ) -> Result<(), Fault> {
-        if self.leader.erasures.is_some()
-            && let Response::Erasures(all) =
-                self.ask("spec.chat", &Request::ListErasures {}).await?
-        {
+        if self.leader.erasures.is_some() {
+            let all = self.request("spec.chat", call::ListErasures {}).await?;
             for target in all.into_iter().map(|it| it.target).filter(is_dropped) {
                 self.change("spec.chat", &erasure::cancel(target)).await?;
             }
@@ -64,8 +62,7 @@ impl Run<'_> {
         if let Some(upload) = &held.upload {
             return Ok(Some(upload.days));
         }
-        let storage = self.ask("spec.chat", &Request::ShowStorage {}).await?;
-        let has_none = matches!(storage, Response::Storage(it) if it.files.is_none());
-        Ok((!has_none).then_some(LONGEST))
+        let storage = self.request("spec.chat", call::ShowStorage {}).await?;
+        Ok(storage.files.is_some().then_some(LONGEST))
     }
 }

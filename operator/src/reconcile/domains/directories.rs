@@ -10,7 +10,7 @@ use futures::future::try_join_all;
 use serde_json::json;
 use tokio::time::Instant;
 use xmpp_node_api::admin::{
-    Directory, DirectoryFault, DomainPart, JitsiLogin, Request, Response, TryDirectory,
+    Directory, DirectoryFault, DomainPart, JitsiLogin, Request, TryDirectory, call,
 };
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -126,27 +126,26 @@ impl Trial<'_> {
         directory: Option<Directory>,
     ) -> Result<Option<DirectoryFault>> {
         let is_new = directory.is_some();
-        let request = Request::TryDirectory(Box::new(TryDirectory {
+        let request = call::TryDirectory(Box::new(TryDirectory {
             domain: self.domain.to_owned(),
             directory,
         }));
         let mut hasher = DefaultHasher::new();
-        (json!(request).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
+        (json!(request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
         let key = hasher.finish();
         let outcome = match self.known.get(&key) {
             Some(known @ (at, fault)) if at.elapsed() < RETRY || (is_new && fault.is_none()) => {
                 known.clone()
             }
-            _ => (Instant::now(), self.ask(pod, &request).await?),
+            _ => (Instant::now(), self.ask(pod, request).await?),
         };
         self.made.insert(key, outcome.clone());
         Ok(outcome.1)
     }
 
-    async fn ask(&self, pod: &str, request: &Request) -> Result<Option<DirectoryFault>> {
-        match self.ctx.ask(pod, request).await {
-            Ok(Response::DirectoryReport(report)) => Ok(report.faults.into_iter().next()),
-            Ok(_) => Ok(None),
+    async fn ask(&self, pod: &str, request: call::TryDirectory) -> Result<Option<DirectoryFault>> {
+        match self.ctx.request(pod, request).await {
+            Ok(report) => Ok(report.faults.into_iter().next()),
             Err(ReconcileError::Member {
                 error: ClientError::Refused(refused),
                 ..

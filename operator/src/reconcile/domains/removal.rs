@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
 use super::{Progress, refusal};
@@ -161,10 +161,8 @@ impl Progress {
         if !may_erase || ctx.erasure_policy(leader).grace_seconds == 0 {
             return Ok(None);
         }
-        if self.rooms.is_none()
-            && let Response::Rooms(rooms) = ctx.ask(&leader.name, &Request::ListRooms {}).await?
-        {
-            self.rooms = Some(rooms);
+        if self.rooms.is_none() {
+            self.rooms = Some(ctx.request(&leader.name, call::ListRooms {}).await?);
         }
         let rooms = self.rooms.iter();
         let lost: Vec<String> = rooms
@@ -190,22 +188,15 @@ async fn in_service(
 ) -> Result<BTreeSet<Thing>> {
     let mut held = BTreeSet::new();
     held.extend(leader.jitsi.as_ref().map(|_| Thing::new(Kind::Jitsi, "")));
-    for (kind, request) in [
-        (Kind::Domain, Request::ListDomains {}),
-        (Kind::RoomService, Request::ListRooms {}),
-    ] {
-        if !things.iter().any(|it| it.kind == kind) {
-            continue;
-        }
-        let names: Vec<String> = match ctx.ask(&leader.name, &request).await? {
-            Response::Domains(all) => {
-                let replicated = all.into_iter().filter(|it| it.replicated);
-                replicated.map(|it| it.name).collect()
-            }
-            Response::Rooms(rooms) => rooms.services.into_iter().map(|it| it.domain).collect(),
-            _ => Vec::new(),
-        };
-        held.extend(names.into_iter().map(|name| Thing { kind, name }));
+    if things.iter().any(|it| it.kind == Kind::Domain) {
+        let all = ctx.request(&leader.name, call::ListDomains {}).await?;
+        let replicated = all.iter().filter(|it| it.replicated);
+        held.extend(replicated.map(|it| Thing::new(Kind::Domain, &it.name)));
+    }
+    if things.iter().any(|it| it.kind == Kind::RoomService) {
+        let rooms = ctx.request(&leader.name, call::ListRooms {}).await?;
+        let services = rooms.services.iter();
+        held.extend(services.map(|it| Thing::new(Kind::RoomService, &it.domain)));
     }
     Ok(held)
 }

@@ -5,19 +5,20 @@ use serde::{Deserialize, Serialize};
 
 use super::Secret;
 
-/// The services for chat. A cluster has none of them until they are set; then each is on by default.
+/// The chat services. All are disabled in a new cluster. In a request, omitted services default to enabled, except
+/// uploads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Chat {
     /// Whether messages of users and rooms are archived (XEP-0313).
     pub archive: bool,
-    /// The days after which archived messages are erased, 1 to 36500. By default they stay.
+    /// Archive retention in days, 1 to 36500. By default, messages are kept indefinitely.
     pub archive_days: Option<u32>,
     /// The bytes of messages and other rows that one user may add to the store in a day. Default 100 MiB.
     pub archive_daily_bytes: Option<u64>,
     /// Whether users have PEP (XEP-0163), and with it OMEMO, bookmarks, avatars and vCards.
     pub pep: bool,
-    /// The upload of files (XEP-0363). It is off without this, since it needs a URL.
+    /// File upload settings (XEP-0363). If omitted, uploads are disabled.
     pub upload: Option<Upload>,
     /// Whether clients may register for push notifications (XEP-0357).
     pub push: bool,
@@ -43,13 +44,13 @@ impl Default for Chat {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Upload {
-    /// The URL at which clients reach the port for browsers of any node, such as `https://chat.example.test`. Files are below `/upload`.
+    /// The public URL of the nodes' HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
     pub url: String,
-    /// The largest file. Default 10 MiB, or 1 GiB with a bucket.
+    /// Maximum file size. Default 10 MiB, or 1 GiB with an S3 bucket.
     pub file_bytes: Option<u64>,
-    /// What one user may upload in a day. Default ten of the largest files.
+    /// Daily upload quota per user. Default ten times the maximum file size.
     pub daily_bytes: Option<u64>,
-    /// What all files may take together. Default 4 GiB, or no limit with a bucket.
+    /// Maximum total size of all files. Default 4 GiB, or no limit with an S3 bucket.
     pub total_bytes: Option<u64>,
     /// The days after which files are erased. Default 30.
     pub days: u32,
@@ -116,6 +117,6 @@ pub struct UploadBucket {
     pub ca: Option<String>,
     /// The id of the access key.
     pub access_key_id: String,
-    /// The access key. A node shows it as empty, and keeps the one in force if it gets an empty one with the same id.
+    /// The secret access key; always empty in responses. An empty value with an unchanged key ID keeps the stored key.
     pub secret_access_key: Secret,
 }

@@ -1,16 +1,18 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
-mod abuse;
-mod chat;
-mod domains;
-mod store;
+pub(super) mod abuse;
+pub(super) mod chat;
+pub(super) mod domains;
+pub(super) mod store;
 mod upload;
 
+use std::ops::RangeInclusive;
+
 use super::{
-    BridgeLimits, DomainPart, ErasureTarget, KnownBridge, MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS,
-    MAX_PAGE, Request, RoomSettings, Search, Secret,
+    BridgeLimits, Directory, DomainPart, ErasureTarget, KnownBridge, LimitChange,
+    MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, MAX_PAGE, RoomSettings, Search, Secret,
 };
-use crate::config::{Fault, cluster_id_fault, domain_fault, international_fault, name_fault};
+use crate::config::{Fault, domain_fault, international_fault, name_fault};
 
 /// The longest name of a user, bytes (RFC 7622, 3.3).
 pub const MAX_USER_BYTES: usize = 1023;
@@ -19,199 +21,88 @@ pub const MAX_SECRET_BYTES: usize = 1024;
 /// The most voters that a change may ask for; no group gains from more.
 pub const MAX_VOTERS: usize = 16;
 /// The most addresses at which a member may look for others: a cluster has no more members.
-const MAX_ADDRESSES: usize = 32;
+pub(super) const MAX_ADDRESSES: usize = 32;
 /// The most addresses that may create rooms, or own all of them; also the affiliations that one request changes.
-const MAX_ROOM_LISTS: usize = 100;
+pub(super) const MAX_ROOM_LISTS: usize = 100;
 /// The most bridges that a joining node may name; a cluster cannot have more.
 const MAX_KNOWN_BRIDGES: usize = 4096;
 
 /// With the highest budgets for all modules, a snapshot still has a size that nodes accept.
-const BUDGET_BYTES: std::ops::RangeInclusive<u64> = 1 << 16..=8 << 30;
+const BUDGET_BYTES: RangeInclusive<u64> = 1 << 16..=8 << 30;
 
-impl Request {
-    /// The first field that is out of bounds, with the rule that it breaks.
-    #[must_use]
-    pub fn fault(&self) -> Option<Fault> {
-        let fault = |field: &str, rule: Option<&str>| rule.map(|rule| Fault::new(field, rule));
-        match self {
-            Self::Initialize { cluster_id } => fault("cluster_id", cluster_id_fault(cluster_id)),
-            Self::Join { bridges, .. } => known_fault(bridges),
-            Self::Reach { addresses } => {
-                let good = (1..=MAX_ADDRESSES).contains(&addresses.len());
-                fault("addresses", (!good).then_some("must be 1 to 32 addresses"))
-            }
-            Self::AddLearner { name, .. } => fault("name", name_fault(name)),
-            Self::ChangeVoters { ids } => {
-                let good = (1..=MAX_VOTERS).contains(&ids.len());
-                fault("ids", (!good).then_some("must be 1 to 16 members"))
-            }
-            Self::PutBridge { name, secret } | Self::RotateBridge { name, secret } => {
-                fault("name", bridge_fault(name))
-                    .or_else(|| fault("secret", secret.as_ref().and_then(secret_fault)))
-            }
-            Self::RetireSecret { name, generation } => {
-                let good = (1..=u64::from(u32::MAX)).contains(generation);
-                let rule = (!good).then_some("must be a generation, which count from 1");
-                fault("name", bridge_fault(name)).or_else(|| fault("generation", rule))
-            }
-            Self::LimitBridge { name, limits } => {
-                fault("name", bridge_fault(name)).or_else(|| limits_fault(limits))
-            }
-            Self::ShareBridge { name, .. } | Self::RemoveBridge { name } => {
-                fault("name", bridge_fault(name))
-            }
-            Self::PutDomain { domain, keep } => domains::domain(
-                domain,
-                [
-                    DomainPart::Tokens,
-                    DomainPart::Directory,
-                    DomainPart::Anonymous,
-                ]
-                .iter()
-                .any(|it| keep.contains(it)),
-            )
-            .err(),
-            Self::TryDirectory(wanted) => domains::name("domain", &wanted.domain)
-                .err()
-                .or_else(|| domains::directory("directory", wanted.directory.as_ref()?).err()),
-            Self::RemoveDomain { name, .. } => domains::name("name", name).err(),
-            Self::PutRoomService(service) => domains::room_service(service).err(),
-            Self::RemoveRoomService { domain } => domains::name("domain", domain).err(),
-            Self::SetChat(chat) => chat::check(chat),
-            Self::MoveStore { postgresql, ca } => store::check(postgresql.as_ref(), ca.as_deref()),
-            Self::SetJitsi(jitsi) => domains::jitsi(jitsi).err(),
-            Self::PutUser { name, password, .. } => fault("name", address_fault(name))
-                .or_else(|| fault("password", secret_fault(password))),
-            Self::RemoveUser { name }
-            | Self::ShowUser { name }
-            | Self::SetUser { name, .. }
-            | Self::DeleteOfflineMessages { name, .. }
-            | Self::DisableUser { name }
-            | Self::EnableUser { name } => fault("name", address_fault(name)),
-            Self::EndSession { name, resource } => {
-                let good = (1..=MAX_USER_BYTES).contains(&resource.len());
-                let rule = (!good).then_some("must have 1 to 1023 bytes");
-                fault("name", address_fault(name)).or_else(|| fault("resource", rule))
-            }
-            Self::FindUsers(search) | Self::FindRooms(search) => search_fault(search),
-            Self::ServeRooms {
-                domain,
-                creators,
-                owners,
-            } => {
-                let domain = domain.as_deref();
-                let rule = domain.and_then(|domain| {
-                    international_fault(domain).or_else(|| domain_fault(domain))
-                });
-                let long = |list: &[String]| {
-                    (list.len() > MAX_ROOM_LISTS).then_some("must not be more than 100")
-                };
-                fault("domain", rule)
-                    .or_else(|| fault("creators", long(creators)))
-                    .or_else(|| fault("owners", long(owners)))
-            }
-            Self::ShowRoom { name } | Self::DestroyRoom { name } => {
-                fault("name", address_fault(name))
-            }
-            Self::CreateRoom {
-                name,
-                settings,
-                affiliations,
-            }
-            | Self::SetRoom {
-                name,
-                settings,
-                affiliations,
-            } => {
-                let many = affiliations.len() > MAX_ROOM_LISTS;
-                fault("name", address_fault(name))
-                    .or_else(|| room_fault(settings))
-                    .or_else(|| {
-                        fault(
-                            "affiliations",
-                            many.then_some("must not be more than 100 in one request"),
-                        )
-                    })
-            }
-            Self::SetLimits(change) => change.budgets.iter().find_map(|(module, bytes)| {
-                let outside = bytes.is_some_and(|bytes| !BUDGET_BYTES.contains(&bytes));
-                fault(
-                    &format!("budgets.{module}"),
-                    outside.then_some("must be 65536 to 8589934592 bytes"),
-                )
-            }),
-            Self::SetContacts { addresses } => addresses.iter().find_map(|(purpose, uris)| {
-                fault(&format!("addresses.{purpose}"), uris_fault(uris))
-            }),
-            Self::ScheduleErasure {
-                targets,
-                grace_seconds,
-            } => {
-                let long = *grace_seconds > MAX_GRACE_SECONDS;
-                fault(
-                    "grace_seconds",
-                    long.then_some("must be at most 315360000, ten years"),
-                )
-                .or_else(|| targets_fault(targets))
-            }
-            Self::CancelErasure { targets } | Self::EraseNow { targets } => targets_fault(targets),
-            Self::MeasureErasure(scope) => targets_fault(&scope.targets).or_else(|| {
-                let many = scope.rooms.len() > MAX_ERASURE_TARGETS;
-                let rule = many.then_some("must not be more than 1000");
-                fault(
-                    "rooms",
-                    rule.or_else(|| scope.rooms.iter().find_map(|it| address_fault(it))),
-                )
-            }),
-            Self::LockOutUser { name, password } => fault("name", address_fault(name))
-                .or_else(|| fault("password", secret_fault(password.as_ref()?))),
-            Self::TopConsumers { limit } => abuse::limit(*limit),
-            Self::FindMessages(search) => abuse::search(search),
-            Self::DeleteMessage { owner, id } => {
-                fault("owner", address_fault(owner)).or_else(|| abuse::text("id", id))
-            }
-            Self::ShowFile { url } | Self::DeleteFile { url } => abuse::text("url", url.expose()),
-            Self::ListCreatedRooms { creator } | Self::DestroyCreatedRooms { creator } => {
-                abuse::text("creator", creator)
-            }
-            Self::Status {}
-            | Self::ShowUpload {}
-            | Self::ListErasures {}
-            | Self::ShowLimits {}
-            | Self::ShowContacts {}
-            | Self::Survivors {}
-            | Self::Recover {}
-            | Self::RemoveMember { .. }
-            | Self::TransferLeader { .. }
-            | Self::RaiseLevel { .. }
-            | Self::MayRestart { .. }
-            | Self::Drain { .. }
-            | Self::ListBridges { .. }
-            | Self::ListUsers {}
-            | Self::StopRooms {}
-            | Self::ListRooms {}
-            | Self::ListDomains {}
-            | Self::ShowJitsi {}
-            | Self::ShowChat {}
-            | Self::ShowStorage {}
-            | Self::ReportBackupVolume { .. }
-            | Self::RemoveJitsi {}
-            | Self::AcceptStoreGap {}
-            | Self::Import(_)
-            | Self::Export { .. }
-            | Self::Invite(_)
-            | Self::RevealSettings { .. }
-            | Self::PutWebAccount { .. }
-            | Self::RemoveWebAccount { .. }
-            | Self::ListWebAccounts {}
-            | Self::Reload {} => None,
-        }
-    }
+pub(super) fn first<const N: usize>(faults: [Option<Fault>; N]) -> Option<Fault> {
+    faults.into_iter().flatten().next()
 }
 
-fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
+pub(super) fn field(name: &str, rule: Option<&str>) -> Option<Fault> {
+    rule.map(|rule| Fault::new(name, rule))
+}
+
+pub(super) fn count(name: &str, count: usize, range: RangeInclusive<usize>) -> Option<Fault> {
+    let rule = || format!("must have {} to {} entries", range.start(), range.end());
+    (!range.contains(&count)).then(|| Fault::new(name, rule()))
+}
+
+pub(super) fn bridge_name(name: &str) -> Option<Fault> {
+    field("name", bridge_fault(name))
+}
+
+pub(super) fn address(name: &str) -> Option<Fault> {
+    field("name", address_fault(name))
+}
+
+pub(super) fn generation_fault(generation: u64) -> Option<Fault> {
+    let valid = (1..=u64::from(u32::MAX)).contains(&generation);
+    field("generation", (!valid).then_some("must be 1 to 4294967295"))
+}
+
+pub(super) fn resource_fault(resource: &str) -> Option<Fault> {
+    let valid = (1..=MAX_USER_BYTES).contains(&resource.len());
+    field("resource", (!valid).then_some("must have 1 to 1023 bytes"))
+}
+
+pub(super) fn keeps_login(keep: &[DomainPart]) -> bool {
+    use DomainPart as Part;
+    let logins = [Part::Tokens, Part::Directory, Part::Anonymous];
+    logins.iter().any(|it| keep.contains(it))
+}
+
+pub(super) fn directory_fault(directory: Option<&Directory>) -> Option<Fault> {
+    domains::directory("directory", directory?).err()
+}
+
+pub(super) fn service_fault(
+    domain: Option<&str>,
+    creators: &[String],
+    owners: &[String],
+) -> Option<Fault> {
+    let rule = domain.and_then(|it| international_fault(it).or_else(|| domain_fault(it)));
+    field("domain", rule)
+        .or_else(|| count("creators", creators.len(), 0..=MAX_ROOM_LISTS))
+        .or_else(|| count("owners", owners.len(), 0..=MAX_ROOM_LISTS))
+}
+
+pub(super) fn budgets_fault(change: &LimitChange) -> Option<Fault> {
+    change.budgets.iter().find_map(|(module, bytes)| {
+        let outside = bytes.is_some_and(|bytes| !BUDGET_BYTES.contains(&bytes));
+        let rule = outside.then_some("must be 65536 to 8589934592 bytes");
+        field(&format!("budgets.{module}"), rule)
+    })
+}
+
+pub(super) fn grace_fault(seconds: u64) -> Option<Fault> {
+    let rule = (seconds > MAX_GRACE_SECONDS).then_some("must be at most 315360000, ten years");
+    field("grace_seconds", rule)
+}
+
+pub(super) fn rooms_fault(rooms: &[String]) -> Option<Fault> {
+    count("rooms", rooms.len(), 0..=MAX_ERASURE_TARGETS)
+        .or_else(|| field("rooms", rooms.iter().find_map(|it| address_fault(it))))
+}
+
+pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
     if targets.len() > MAX_ERASURE_TARGETS {
-        return Some(Fault::new("targets", "must not be more than 1000"));
+        return Some(Fault::new("targets", "must have at most 1000 entries"));
     }
     targets.iter().enumerate().find_map(|(index, target)| {
         let field = format!("targets[{index}]");
@@ -238,9 +129,9 @@ fn bridge_fault(name: &str) -> Option<&'static str> {
         .or(dotted)
 }
 
-fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
+pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
     if bridges.len() > MAX_KNOWN_BRIDGES {
-        return Some(Fault::new("bridges", "must not be more than 4096"));
+        return Some(Fault::new("bridges", "must have at most 4096 entries"));
     }
     bridges.iter().find_map(|bridge| {
         let rule = bridge_fault(&bridge.name).or_else(|| secret_fault(&bridge.secret))?;
@@ -255,7 +146,7 @@ fn user_fault(name: &str) -> Option<&'static str> {
 }
 
 /// The same for the name of a user or a room, which may be followed by `@` and a domain.
-fn address_fault(name: &str) -> Option<&'static str> {
+pub(super) fn address_fault(name: &str) -> Option<&'static str> {
     match name.split_once('@') {
         Some((local, domain)) if domain_fault(&domain.to_ascii_lowercase()).is_none() => {
             user_fault(local)
@@ -264,13 +155,13 @@ fn address_fault(name: &str) -> Option<&'static str> {
     }
 }
 
-fn search_fault(search: &Search) -> Option<Fault> {
+pub(super) fn search_fault(search: &Search) -> Option<Fault> {
     if search.text.len() > MAX_USER_BYTES {
         Some(Fault::new("text", "must have at most 1023 bytes"))
     } else if search.after.as_ref().is_some_and(|it| !it.contains('@')) {
         Some(Fault::new(
             "after",
-            "must be the value of `next` in the page before",
+            "must be the value of `next` from the previous page",
         ))
     } else {
         let outside = search.limit.is_some_and(|it| !(1..=MAX_PAGE).contains(&it));
@@ -279,7 +170,7 @@ fn search_fault(search: &Search) -> Option<Fault> {
 }
 
 /// Anybody gets the addresses in one answer, so they are few and short.
-fn uris_fault(uris: &[String]) -> Option<&'static str> {
+pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
     let is_uri = |uri: &String| {
         let (scheme, rest) = uri.split_once(':').unwrap_or_default();
         !scheme.is_empty()
@@ -287,7 +178,7 @@ fn uris_fault(uris: &[String]) -> Option<&'static str> {
             && (1..=255).contains(&rest.len())
             && rest.bytes().all(|it| it.is_ascii_graphic())
     };
-    (uris.len() > 8 || !uris.iter().all(is_uri)).then_some("must be at most 8 URIs, such as mailto:admin@example.test, each in ASCII, without blanks and with at most 255 bytes after the scheme")
+    (uris.len() > 8 || !uris.iter().all(is_uri)).then_some("must be at most 8 URIs, such as mailto:admin@example.test, each in ASCII, without spaces and with at most 255 bytes after the scheme")
 }
 
 impl RoomSettings {
@@ -326,7 +217,7 @@ fn room_fault(settings: &RoomSettings) -> Option<Fault> {
     ))
 }
 
-fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
+pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
     let wide = |value: Option<u32>| value.map(u64::from);
     [
         (
@@ -351,7 +242,7 @@ fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
     })
 }
 
-fn secret_fault(secret: &Secret) -> Option<&'static str> {
+pub(super) fn secret_fault(secret: &Secret) -> Option<&'static str> {
     let good = (1..=MAX_SECRET_BYTES).contains(&secret.expose().len());
     (!good).then_some("must have 1 to 1024 bytes")
 }
@@ -360,6 +251,7 @@ fn secret_fault(secret: &Secret) -> Option<&'static str> {
 mod tests {
     use super::*;
     use crate::address::HostPort;
+    use crate::admin::Request;
     use crate::status::NodeId;
 
     fn faulty(request: &Request, field: &str) {

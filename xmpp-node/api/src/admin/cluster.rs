@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The limits of queues, and the budgets of modules. The limits mean what the keys of `[limits]` with these names mean.
+/// Queue limits and module budgets. The limits correspond to the keys of the same names in `[limits]`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterLimits {
     /// Stanzas that may wait for one session.
@@ -27,7 +27,7 @@ pub struct Budget {
     pub limit: u64,
 }
 
-/// New values for [`ClusterLimits`]. Those that are absent stay.
+/// New values for [`ClusterLimits`]. Omitted values are unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitChange {

@@ -31,7 +31,7 @@ impl Directory {
     }
 }
 
-/// An LDAP server. A node searches for the user's entry, and binds as that.
+/// An LDAP server. A node searches for the user's entry and binds with its DN.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Ldap {
@@ -48,14 +48,15 @@ pub struct Ldap {
     /// Its password.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_password: Option<Secret>,
-    /// The entry below which the users are.
+    /// The base DN for user searches.
     pub base: String,
-    /// Finds a user, with `%u` for the name. The first attribute that is compared with `%u` has the name. Default `(uid=%u)`.
+    /// The user search filter, with `%u` for the user name. The name is read from the first attribute compared with
+    /// `%u`. Default `(uid=%u)`.
     pub filter: String,
-    /// An attribute such as `entryUUID` that identifies a person, so that another one of the same name is refused.
+    /// A unique attribute such as `entryUUID`, used to reject a different person with the same user name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id_attribute: Option<String>,
-    /// The entry below which the groups are; by default `base`.
+    /// The base DN for group searches; by default `base`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group_base: Option<String>,
     /// A filter for the groups whose members may log in; by default all users may.
@@ -64,7 +65,7 @@ pub struct Ldap {
     /// A filter for the groups whose members have each other in their rosters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_groups: Option<String>,
-    /// How often the leader compares the directory with the users: 1 to 86400 seconds, or 0 for never. Default 300.
+    /// Synchronization interval: 1 to 86400 seconds, or 0 to disable synchronization. Default 300.
     pub sync_seconds: u32,
 }
 
@@ -108,7 +109,7 @@ pub enum LdapTls {
     Verified,
     /// The same with any certificate.
     Unverified,
-    /// No STARTTLS for `ldap`: passwords cross the network as they are.
+    /// No STARTTLS for `ldap`: passwords are sent unencrypted.
     Off,
 }
 
@@ -127,7 +128,7 @@ pub struct Oidc {
     pub name_claim: String,
     /// The claim with the name that colleagues see. Default `name`.
     pub display_claim: String,
-    /// The claim with the user's groups; dots lead into objects. Default `groups`.
+    /// The claim with the user's groups. Use dots for nested claims. Default `groups`.
     pub groups_claim: String,
     /// The groups whose members may log in; by default all users may.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -152,13 +153,13 @@ impl Default for Oidc {
     }
 }
 
-/// A web service that gets one POST for each log-in.
+/// A web service that gets one POST for each login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
     /// Its URL.
     pub url: String,
-    /// What it gets as the bearer token of each request.
+    /// The bearer token sent with each request.
     pub secret: Secret,
     /// The CAs in PEM that its certificate comes from; by default those of the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -171,13 +172,13 @@ pub struct Hook {
 pub struct DirectoryStatus {
     /// Its kind and its place, for people.
     pub place: String,
-    /// Why the node's last call to it has failed.
+    /// The error of the node's last request to the directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<DirectoryFault>,
-    /// When the node, as the leader, has last compared it with the users.
+    /// When this node, as the leader, last synchronized users with the directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compared: Option<Timestamp>,
-    /// What that comparison could not do, such as adding members to a full group; at most 10.
+    /// Up to 10 problems of the last synchronization, such as a full group.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<String>,
 }
@@ -219,6 +220,6 @@ pub struct DirectoryReport {
     pub found: Vec<String>,
     /// What keeps users from logging in.
     pub faults: Vec<DirectoryFault>,
-    /// What is wrong although users can log in.
+    /// Problems that do not prevent logins.
     pub warnings: Vec<DirectoryFault>,
 }

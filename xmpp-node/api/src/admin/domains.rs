@@ -21,13 +21,13 @@ pub struct Domain {
     /// The tokens by which clients may log in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
-    /// The directory that checks the log-ins of its users. Then `passwords` concerns only users who are not in it.
+    /// The directory that checks the logins of its users. Then `passwords` concerns only users who are not in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<Directory>,
     /// The certificate that its clients are shown; by default that of the node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
-    /// The relays that it names (XEP-0215), at most 16; by default those of the node.
+    /// The relays announced to clients (XEP-0215), at most 16; by default those of the node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<Relay>,
     /// Resources that one of its users may have at once, 1 to 1000; by default `clients.resources`.
@@ -35,7 +35,7 @@ pub struct Domain {
     pub resources: Option<u32>,
 }
 
-/// A part of a [`Domain`] that a request can leave as it is, without knowing its secrets or its value.
+/// A part of a [`Domain`] that a request can leave unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DomainPart {
@@ -61,10 +61,10 @@ pub struct Tokens {
     /// The only algorithm that is accepted, such as `RS256`; by default all that fit the key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
-    /// The accepted values of `iss`. If there is none, or `*`, all are.
+    /// The accepted values of `iss`. An empty list or `*` accepts any issuer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub issuers: Vec<String>,
-    /// The accepted values of `aud`. If there is none, or `*`, all are.
+    /// The accepted values of `aud`. An empty list or `*` accepts any audience.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub audiences: Vec<String>,
     /// Whether a token without the claim `room` is valid, for all rooms.
@@ -118,7 +118,7 @@ pub struct Relay {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RelayLogin {
-    /// Each gets a password that is made of a secret, which the TURN server has too.
+    /// Each client gets a password derived from a secret shared with the TURN server.
     Secret {
         /// The secret.
         secret: Secret,
@@ -142,7 +142,8 @@ pub struct DomainStatus {
     pub name: String,
     /// Whether it is the first domain, `xmpp.domain`.
     pub first: bool,
-    /// Whether the cluster has its settings. If not, it is the first domain, and these are of the answering node's file.
+    /// Whether the settings are replicated. If false, this is the first domain, configured by the responding node's
+    /// file.
     pub replicated: bool,
     /// Whether `anonymous` and `tokens` are those of the answering node's file, even if the cluster has the other settings.
     pub anonymous_from_file: bool,
@@ -150,7 +151,7 @@ pub struct DomainStatus {
     pub passwords: bool,
     /// See [`Domain::anonymous`].
     pub anonymous: bool,
-    /// Where the keys of its tokens come from, for people; absent if it accepts none.
+    /// A description of the source of token keys; absent if tokens are disabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<String>,
     /// Why the answering node could not get these keys from their URL, the last time that it tried.
@@ -161,15 +162,15 @@ pub struct DomainStatus {
     pub directory: Option<DirectoryStatus>,
     /// The number of imported users without keys for SCRAM-SHA-256. While there are any, the domain does not offer it.
     pub lack_sha256: u64,
-    /// The number of those without keys for SCRAM-SHA-1.
+    /// The number of imported users without keys for SCRAM-SHA-1.
     pub lack_sha1: u64,
-    /// Up to ten of the latter, if the domain has both kinds and so offers only SCRAM-SHA-1.
+    /// Up to ten users without SCRAM-SHA-1 keys, if other users force the domain to offer only SCRAM-SHA-1.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_offer: Vec<String>,
     /// When its own certificate expires; absent if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
-    /// Whether it has no certificate of its own, and that of the answering node is not valid for it.
+    /// Whether the domain uses the node's certificate although that certificate is not valid for the domain.
     pub lacks_certificate: bool,
     /// The number of its own relays.
     pub relays: u32,
@@ -193,7 +194,7 @@ pub struct RoomService {
     /// The addresses and domains that may use the service beside these owners, at most 100; by default everybody may.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub senders: Vec<String>,
-    /// The settings of a new room that differ from the usual ones. They have no password.
+    /// The default settings for new rooms. A password is not allowed.
     pub defaults: RoomSettings,
     /// The fields of the owners' form that owners cannot change, each without `muc#roomconfig_`, such as `persistentroom`.
     #[serde(skip_serializing_if = "Vec::is_empty")]

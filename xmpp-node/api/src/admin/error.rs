@@ -47,7 +47,7 @@ impl AdminError {
     #[must_use]
     pub fn not_leader(leader: Option<Leader>) -> Self {
         let message = match &leader {
-            Some(leader) => format!("this node does not lead; {} does", leader.name),
+            Some(leader) => format!("this node is not the leader; the leader is {}", leader.name),
             None => "the cluster has no leader at the moment".to_owned(),
         };
         Self {

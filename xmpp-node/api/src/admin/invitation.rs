@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use crate::time::Timestamp;
 
-/// Asks a node for an invitation, or ends all invitations.
+/// Creates an invitation or revokes all invitations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Invite {
     /// How long the invitation is valid: 1 to 86400 seconds; by default 3600.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valid_seconds: Option<u32>,
-    /// Whether to end the invitations of all members, and to make none.
+    /// Whether to revoke the invitations of all members instead of creating one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub revoke: bool,
 }
@@ -27,11 +27,11 @@ impl Invite {
     pub const SECONDS: RangeInclusive<u32> = 1..=86_400;
 }
 
-/// A new invitation, or what has become of the former ones.
+/// A new invitation, or the result of a revocation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Invitation {
-    /// What `xmpp join` takes. Whoever has it can become a member, and so read everything.
+    /// The argument for `xmpp join`. Keep it secret: it allows a host to join and read all data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invitation: Option<Secret>,
     /// When it expires.
@@ -40,7 +40,7 @@ pub struct Invitation {
     /// How many valid invitations were revoked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revoked: Option<u32>,
-    /// The members that could not be told to revoke theirs.
+    /// The unreachable members, whose invitations were not revoked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<String>,
 }

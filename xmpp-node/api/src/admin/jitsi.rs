@@ -24,22 +24,22 @@ pub struct Jitsi {
     pub internal_muc_domain: Option<String>,
     /// The accounts of Jitsi's programs. Those of jicofo and the videobridge are needed.
     pub accounts: Vec<JitsiAccount>,
-    /// Whether an existing account keeps its password if that in `accounts` is empty. A domain that keeps a directory then also
-    /// keeps whether other users have passwords.
+    /// Whether an empty password in `accounts` keeps the existing password. If true, a domain that keeps its directory
+    /// also keeps its `passwords` setting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_passwords: bool,
     /// How participants log in at the domain.
     pub login: JitsiLogin,
-    /// If the domain has LDAP already, it keeps what Jitsi has no variables for: its groups, the identifying attribute, the
-    /// period of comparisons, and whether other users have passwords.
+    /// Whether to keep the existing LDAP settings that have no Jitsi variable: groups, ID attribute, synchronization
+    /// interval and `passwords`.
     pub keeps_ldap_settings: bool,
     /// Whether participants without password or token may log in at the domain of guests.
     pub guests: bool,
-    /// The relays that participants are told of; by default those of the node.
+    /// The relays announced to participants; by default those of the node.
     pub relays: Vec<Relay>,
     /// The rules of conferences.
     pub features: JitsiFeatures,
-    /// Further addresses that own all rooms.
+    /// Additional addresses that own all rooms.
     pub admins: Vec<String>,
 }
 
@@ -213,7 +213,7 @@ features! {
     wait_for_host = false,
     /// With `wait_for_host`, each such host is a moderator. Default on.
     hosts_are_moderators = true,
-    /// A token says whether its owner is a moderator. Default off.
+    /// The token determines whether a participant is a moderator. Default off.
     token_affiliation = false,
     /// Everybody is a moderator. Default off.
     all_moderators = false,
@@ -253,9 +253,9 @@ pub struct Videobridge {
     pub brewery: String,
     /// Whether it has a stream. If not, its session waits to be resumed.
     pub connected: bool,
-    /// Whether jicofo is in that room too, and so knows of it.
+    /// Whether jicofo is in the same room and can therefore use this videobridge.
     pub seen_by_focus: bool,
-    /// The version, the region and the load that it reports (`version`, `region`, `stress_level`), as far as it does.
+    /// The reported `version`, `region` and `stress_level`, if any.
     pub stats: std::collections::BTreeMap<String, String>,
 }
 
@@ -263,7 +263,7 @@ pub struct Videobridge {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JitsiDetails {
-    /// How it is doing; absent if it is not set up.
+    /// The status of Jitsi; absent if it is not set up.
     pub status: Option<JitsiStatus>,
     /// The rules of conferences.
     pub features: JitsiFeatures,
@@ -286,7 +286,8 @@ pub struct Conference {
     pub lobby: bool,
     /// The number of its breakout rooms.
     pub breakout_rooms: u64,
-    /// Who is in it, in its breakout rooms and in its lobby, without the programs that own all rooms.
+    /// The participants, including those in breakout rooms and the lobby, but excluding Jitsi's service accounts that
+    /// own all rooms.
     pub participants: Vec<Participant>,
 }
 
@@ -295,7 +296,7 @@ pub struct Conference {
 pub struct Participant {
     /// The nick, which Jitsi calls its id.
     pub id: String,
-    /// The name that it has chosen: any text.
+    /// The display name chosen by the participant.
     #[serde(default)]
     pub name: String,
     /// The real address.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{RoomService, Secret};
 use crate::time::Timestamp;
 
-/// Where the chat rooms are, and all of them.
+/// The room services and their rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rooms {
     /// The domain of the default service; absent if there is none.
@@ -34,7 +34,7 @@ pub struct Room {
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
-    /// The name that its owner gave it for people.
+    /// The human-readable name of the room.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
     /// How many are in it.
@@ -47,7 +47,7 @@ pub struct Room {
     pub members_only: bool,
     /// Whether one needs a password to enter.
     pub password: bool,
-    /// Whether it is in the list that everybody can read.
+    /// Whether the room is publicly listed.
     pub public: bool,
     /// Whether only owners may enter, because it is new and its owner has not configured it yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -57,7 +57,7 @@ pub struct Room {
     pub ownerless: bool,
 }
 
-/// Settings of a room. In a request, those that are absent stay as they are.
+/// Settings of a room. Settings omitted from a request are unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomSettings {
@@ -67,7 +67,7 @@ pub struct RoomSettings {
     /// What it is for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// What everybody must know who enters; empty for none. No answer has it.
+    /// The room password; empty for none. It is never included in a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
     /// The most occupants: 1 to 1000.
@@ -76,13 +76,13 @@ pub struct RoomSettings {
     /// Whether it stays when it is empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub persistent: Option<bool>,
-    /// Whether it is in the list that everybody can read.
+    /// Whether the room is publicly listed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public: Option<bool>,
     /// Whether only members may enter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub members_only: Option<bool>,
-    /// Whether only members may speak, and others whom a moderator lets speak.
+    /// Whether only members and occupants with voice may send messages.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub moderated: Option<bool>,
     /// Whether all occupants see real addresses. If not, only moderators do.
@@ -94,7 +94,7 @@ pub struct RoomSettings {
     /// Whether all occupants of a members-only room may invite others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allow_invites: Option<bool>,
-    /// Whether occupants are told that somebody logs the room.
+    /// Whether the room announces public logging.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
     /// The lowest role that may send private messages, or `none` if nobody may.
@@ -135,7 +135,7 @@ pub enum AffiliationName {
     Owner,
 }
 
-/// Bare addresses, and their affiliations from now on; at most 100. Other addresses keep theirs.
+/// New affiliations by bare address; at most 100. Other affiliations are unchanged.
 pub type Affiliations = BTreeMap<String, AffiliationName>;
 
 /// A chat room, and who is in it.
@@ -146,9 +146,9 @@ pub struct RoomDetails {
     /// Its settings, without the password. Older versions leave them out.
     #[serde(default)]
     pub settings: RoomSettings,
-    /// Who is in it, sorted by nick. Clients that share a nick have an entry each.
+    /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.
     pub occupants: Vec<Occupant>,
-    /// Who has an affiliation to it, sorted by address.
+    /// The affiliations, sorted by address.
     pub affiliations: Vec<Affiliation>,
 }
 

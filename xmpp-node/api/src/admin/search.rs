@@ -13,11 +13,11 @@ pub const MAX_PAGE: u32 = 1000;
 /// The entries of a page if the request names no number.
 pub const DEFAULT_PAGE: u32 = 100;
 
-/// Which page of which users or rooms is wanted. Without any field, it is the first page of all.
+/// Filters and pagination for users or rooms. An empty object selects the first page, unfiltered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Search {
-    /// A text that the address contains, or the display name or a group of a user, or the title of a room. Capitals make no difference.
+    /// Case-insensitive text to find in the address, display name, groups or room title.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
     /// The domain of the address.
@@ -29,7 +29,7 @@ pub struct Search {
     /// The value of `next` in the page before.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// The most entries: 1 to 1000, by default 100.
+    /// Maximum number of entries: 1 to 1000, by default 100.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
 }
@@ -40,11 +40,11 @@ pub struct Search {
 pub enum Only {
     /// Users with a session, or rooms with an occupant.
     Online,
-    /// Users that are disabled. No room is.
+    /// Disabled users. This filter matches no rooms.
     Disabled,
 }
 
-/// A page of users. Anonymous users are on no page.
+/// A page of users, excluding anonymous users.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UserPage {
     /// The users.

@@ -9,24 +9,25 @@ use super::Budget;
 use crate::status::StoreStatus;
 use crate::time::Timestamp;
 
-/// The storage in use, as one node knows it.
+/// Storage usage, as seen by one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Storage {
     /// The number of users.
     pub users: u64,
-    /// The most users: `clients.users` of this node.
+    /// Maximum number of users: `clients.users` of this node.
     pub max_users: u64,
-    /// The stores of the members that have told of theirs, by the names of the members; empty if the cluster has no store.
+    /// The reported store status by member name; empty if the cluster has no store.
     pub stores: BTreeMap<String, StoreStatus>,
     /// The uploaded files; absent if there are none and nobody can upload one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<FileUsage>,
-    /// What each node holds in memory, by the names of the modules.
+    /// Memory usage on each node, by module name.
     pub budgets: BTreeMap<String, Budget>,
-    /// The free bytes on the disk of this node, if its system tells.
+    /// Free disk space of this node in bytes, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
-    /// When this node last sent a whole backup of this cluster. It knows neither whether that was kept, nor of those of other members.
+    /// When this node last sent a complete backup. Backups from other members are not included, and the file may no
+    /// longer exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<Timestamp>,
 }
@@ -38,7 +39,7 @@ pub struct FileUsage {
     pub store_bytes: u64,
     /// Those in the bucket.
     pub bucket_bytes: u64,
-    /// What all files may take together; absent if there is no limit.
+    /// Maximum total size of all files; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
 }

@@ -5,22 +5,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// What the members have that can be reached, as one of them sees it.
+/// The log positions of the reachable members, as seen by one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Survivors {
     /// Name of the member that was asked.
     pub name: String,
     /// The end of its log.
     pub end: Place,
-    /// Whether it led the cluster until it lost the others. Then it has everything that was accepted, unless the others
-    /// went on without it.
+    /// Whether this member was the leader when it lost quorum. If so, it has all accepted data, unless the others
+    /// elected a new leader.
     pub led: bool,
-    /// So many entries of the log are missing here, which another member once said it had.
+    /// Number of log entries that another member reported and this member lacks.
     pub lacks: u64,
-    /// So many records are missing in its store, and the journal has dropped them. A recovery gives them up.
+    /// Number of records that are missing from both the store and the journal. A recovery loses them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub store_lacks: u64,
-    /// Everything that was accepted until then is here.
+    /// This member has all data accepted before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// The other members.
@@ -51,7 +51,7 @@ pub struct Survivor {
     pub end: Option<Place>,
 }
 
-/// A place in the log. The greater of two logs knows more.
+/// A position in the Raft log. A greater position is more recent.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]

@@ -1,6 +1,9 @@
 //! Requests and answers as they stand on the wire, and what is wrong with them.
 
+use std::collections::BTreeSet;
+
 use super::*;
+use crate::address::HostPort;
 
 #[test]
 fn the_tag_of_every_request_is_its_name() {

@@ -30,23 +30,23 @@ pub struct Import {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Imported {
-    /// What was not taken. All else was, or was there already.
+    /// The skipped records. All others were imported or already existed.
     pub left_out: Vec<LeftOut>,
     /// The indexes of the records of users and rooms that exist, and keep their passwords or settings.
     pub kept: Vec<usize>,
     /// The users that are new.
     pub new_users: u64,
-    /// How many more users `clients.users` allowed before.
+    /// Number of users that could still be added under `clients.users` before this import.
     pub free_users: u64,
     /// The value of `clients.users`.
     pub max_users: u64,
     /// About how many bytes the records add to each budget, by the name of its module.
     pub budgets: BTreeMap<String, u64>,
-    /// About how many bytes they have for the store.
+    /// Approximate number of bytes added to the store.
     pub store_bytes: u64,
 }
 
-/// A record, or an element of its list, that is not taken.
+/// A skipped record or list element.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeftOut {
     /// The index of the record.
@@ -54,7 +54,7 @@ pub struct LeftOut {
     /// The index in its list of contacts, addresses, items or messages; absent if the whole record is meant.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub item: Option<usize>,
-    /// Why, and what to do. It is the same text for the same cause.
+    /// The cause and the fix. Identical causes have identical texts.
     pub reason: String,
 }
 
@@ -101,7 +101,7 @@ pub enum RecordData {
     Waiting(Vec<Message>),
     /// The element `prefs` of XEP-0441.
     ArchivePreferences(String),
-    /// Messages of the archive of a user or a room. They are taken fastest if the oldest come first.
+    /// Archived messages of a user or room. The import is fastest with the oldest first.
     Archive(Vec<Message>),
 }
 
@@ -154,7 +154,7 @@ pub struct RoomData {
     pub nicks: BTreeMap<String, String>,
     /// Its subject.
     pub subject: String,
-    /// The nick of who has set that, if it is known.
+    /// The nickname of the occupant who set the subject, if known.
     pub subject_by: String,
 }
 
@@ -183,13 +183,13 @@ pub struct Contact {
     /// Whether the user has asked it for a subscription.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pending_out: bool,
-    /// Whether it has asked the user for one.
+    /// Whether the contact has requested a subscription.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pending_in: bool,
     /// Whether the user has approved such a request in advance.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub approved: bool,
-    /// Whether it is not in the roster, and has only asked.
+    /// Whether this is only a subscription request, without a roster item.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unlisted: bool,
     /// Its request, a `<presence/>` in `jabber:client`, if that is known.

@@ -13,13 +13,13 @@ pub struct UserDetails {
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
-    /// The name under which the members of its groups see it.
+    /// The name shown to members of the user's groups.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
     /// The groups whose members are in its roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
-    /// Who has disabled it; absent if it may log in.
+    /// Who disabled the user; absent if the user is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<DisabledBy>,
     /// When it will be erased, if its erasure is pending. Until then it is disabled.
@@ -28,7 +28,7 @@ pub struct UserDetails {
     /// Whether it belongs to the directory of its domain.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub directory: bool,
-    /// The mechanisms for which the cluster has keys of its password, such as `SCRAM-SHA-256`; empty if it has no password.
+    /// The mechanisms for which password keys are stored, such as `SCRAM-SHA-256`; empty if the user has no password.
     pub keys: Vec<String>,
     /// Its sessions, sorted by resource.
     pub devices: Vec<Device>,
@@ -51,7 +51,7 @@ impl From<&UserDetails> for User {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DisabledBy {
-    /// The user has left the directory, and is enabled when it is there again.
+    /// The user was removed from the directory, and is enabled again when added back.
     Directory,
     /// Only an administrator can enable it.
     Administrator,
@@ -65,7 +65,7 @@ pub struct Device {
     /// The member that has its stream; absent while the session waits to be resumed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// When it came to that member, or lost its stream.
+    /// When the session connected to that member, or was disconnected.
     pub since: Timestamp,
     /// Stanzas that it has not confirmed yet.
     pub queued: u64,

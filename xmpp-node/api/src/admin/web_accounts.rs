@@ -10,7 +10,7 @@ pub struct WebAccount {
     pub name: String,
     /// Its role.
     pub role: WebRole,
-    /// Whether the cluster has it with this password and role. If not, it comes from the node's password file.
+    /// Whether the account is replicated with this password and role. If false, it comes from the node's password file.
     pub replicated: bool,
 }
 

@@ -11,16 +11,17 @@ use super::{Clients, domain_fault};
 use crate::admin::{Secret, TokenKeys, Tokens};
 use crate::time::duration_text;
 
-/// `[clients.token]`: the tokens (JWT) that clients without a password need. They give it as `token` in the URL of the
-/// WebSocket. A token names the one room that its owner may enter, as `room`; `*` stands for all.
+/// `[clients.token]`: the tokens (JWT) required from clients without a password. A client passes its token as `token`
+/// in the WebSocket URL. The claim `room` names the room that the client may enter, or is `*` for all rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Token {
-    /// File with the key that the tokens are signed with: a secret for HS256, HS384 or HS512, or a public key in PEM. Default
-    /// none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` must be given. Read again when it changes.
+    /// File with the key that the tokens are signed with: a secret for HS256, HS384 or HS512, or a public key in PEM.
+    /// Default none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` is required. The file is reloaded when
+    /// it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// File with a set of keys (JWKS, RFC 7517). Default none. Read again when it changes.
+    /// File with a set of keys (JWKS, RFC 7517). Default none. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks: Option<PathBuf>,
     /// URL of such a set. Default none.
@@ -49,8 +50,8 @@ pub struct Token {
     pub issuer: Option<String>,
 }
 
-/// `[[relay]]`: a server that helps clients to reach each other with sound and pictures (STUN, TURN). Clients ask for the
-/// relays by XEP-0215. There is one such section for each relay.
+/// `[[relay]]`: a STUN or TURN server for audio and video calls. Clients discover relays by XEP-0215. Add one section
+/// for each relay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
@@ -65,11 +66,11 @@ pub struct Relay {
     /// `udp` or `tcp`. Default `udp`, and `tcp` for `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<Transport>,
-    /// File with the secret that the TURN server has too (`static-auth-secret` of coturn). Of it the node makes a password for
-    /// each client. Default none: clients get no password. Read again when it changes.
+    /// File with the secret shared with the TURN server (`static-auth-secret` in coturn). The node derives a password
+    /// for each client from this secret. Default none: clients get no password. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<PathBuf>,
-    /// How long such a password is valid. Default 24h; 1m to 720h.
+    /// Lifetime of a derived TURN password. Default 24h; 1m to 720h.
     #[serde(with = "duration_text", default = "usual_ttl")]
     pub ttl: Duration,
 }
@@ -152,7 +153,7 @@ impl Relay {
             faults.push(("port", "must be 1 to 65535".to_owned()));
         }
         if self.kind == RelayKind::Stun && self.secret.is_some() {
-            let reason = "is for turn and turns: STUN servers ask for no password";
+            let reason = "is for turn and turns: STUN servers do not use passwords";
             faults.push(("secret", reason.to_owned()));
         }
         let ttl = Range::time("ttl", self.ttl, 60_000, 720 * 3_600_000);
@@ -243,7 +244,7 @@ fn origin_fault(origin: &str) -> Option<&'static str> {
     let good =
         |host: &str| domain_fault(host).is_none() || host.parse::<std::net::IpAddr>().is_ok();
     let good = host.is_some_and(good) && port.is_none_or(|port| port.parse::<u16>().is_ok());
-    (!good).then_some("is no origin of web pages: write it in lower case and without a path, such as https://meet.example.test")
+    (!good).then_some("is not a valid web origin: write it in lower case and without a path, such as https://meet.example.test")
 }
 
 const fn usual_ttl() -> Duration {

@@ -102,15 +102,13 @@ impl Config {
             .filter(|address| !address.ip().is_loopback());
         note(
             "component.plain_listen",
-            plain.map(
-                |_| "must be a loopback address: without TLS nothing is served to other machines",
-            ),
+            plain.map(|_| "must be a loopback address: connections from other hosts require TLS"),
         );
         let unchecked = self.component.client_ca.is_some() && self.component.plain_listen.is_some();
         note(
             "component.client_ca",
             unchecked.then_some(
-                "cannot be used with component.plain_listen, where no certificate can be shown",
+                "cannot be used with component.plain_listen, which does not support client certificates",
             ),
         );
         note(
@@ -176,7 +174,7 @@ impl Config {
         note(
             "web.listen",
             far.filter(|_| web.certificate.is_none()).map(
-                |_| "must be a loopback address, or web.certificate must name one that browsers trust for it",
+                |_| "must be a loopback address unless web.certificate is set to a certificate that browsers trust",
             ),
         );
         for relay in &self.relays {
@@ -213,20 +211,15 @@ impl Config {
         let neither = ca.is_none() && trust.is_none();
         note(
             "peer.ca",
-            neither.then_some("must be given, or else peer.trust"),
+            neither.then_some("is required unless peer.trust is set"),
         );
         let both = ca.is_some() && trust.is_some();
         note(
             "peer.trust",
-            both.then_some("cannot be used with peer.ca: peers are trusted by one of the two"),
+            both.then_some("cannot be used with peer.ca: set only one of them"),
         );
         let idle = trust.is_none() && !trust_names.is_empty();
-        note(
-            "peer.trust_names",
-            idle.then_some(
-                "says which names of CAs in peer.trust are trusted, and that is not given",
-            ),
-        );
+        note("peer.trust_names", idle.then_some("requires peer.trust"));
         let crowded = trust_names.len() > MAX_TRUST_NAMES;
         note(
             "peer.trust_names",

@@ -10,61 +10,64 @@ use crate::time::duration_text;
 /// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little larger.
 pub const MOST_STANZA_BYTES: usize = 1 << 20;
 
-/// Bounds on everything that grows. Sizes are in bytes; each field's range is enforced at start.
+/// Resource limits. Sizes are in bytes. The range of each field is checked at startup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// Largest stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1 048 576.
-    /// A larger one ends its stream with `policy-violation`.
+    /// Maximum size of a stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1 048 576. A larger one
+    /// ends its stream with `policy-violation`.
     pub max_stanza_bytes: usize,
-    /// Deepest nesting of elements. Default 64; 8 to 256.
+    /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
-    /// Streams of all kinds at once. Default 10 000; 1 to 1 000 000.
+    /// Maximum number of concurrent streams of all kinds. Default 10 000; 1 to 1 000 000.
     pub connections: usize,
-    /// Streams from one IP address at once; an IPv6 network of 64 bits counts as one address, here and below. With 0 it is
-    /// three quarters of `connections`, but at least 1 000. Default 0; 0 to `connections`.
+    /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network counts as one address. 0
+    /// means three quarters of `connections`, but at least 1 000. Default 0; 0 to `connections`.
     // Releases up to 0.2.0 refuse 0, here and in `unauthenticated_per_address`.
     #[serde(skip_serializing_if = "is_unset")]
     pub connections_per_address: usize,
-    /// Bridges that authenticate at once, and as many clients. At the limit, a new bridge takes the place of the oldest one of
-    /// the address that has the most of them, and a new client waits. Default 512; 1 to `connections`.
+    /// Maximum number of concurrent authentications, counted separately for bridges and clients. At the limit, a new
+    /// client waits, and a new bridge replaces the oldest attempt from the address with the most attempts. Default 512;
+    /// 1 to `connections`.
     pub unauthenticated: usize,
-    /// Connections at once from one IP address that have not authenticated yet; the next ones are closed. Clients that wait
-    /// count too. With 0, an address may have 256 such bridges, and any number of its clients may wait. Default 0;
-    /// 0 to 1 000 000.
+    /// Maximum number of unauthenticated connections per IP address, including waiting clients. Additional connections
+    /// are closed. 0 means 256 for bridges and no limit for waiting clients. Default 0; 0 to 1 000 000.
     #[serde(skip_serializing_if = "is_unset")]
     pub unauthenticated_per_address: usize,
     /// Failed handshakes for one bridge from one IP address, after which the address must wait for
     /// `timing.handshake_backoff`, and twice as long after each further failure. An attempt that comes too early gets
     /// `policy-violation`. Default 5; 1 to 1 000.
     pub failed_handshakes: usize,
-    /// Failed handshakes from one IP address for all bridges together. After that, the bridges that have never
-    /// authenticated from there share one attempt in each `timing.handshake_backoff`. Each bridge counts at most
-    /// `failed_handshakes` times, since many can be behind one address. Default 100; 1 to 1 000 000.
+    /// Maximum number of failed handshakes per IP address, over all bridges. Above it, bridges that have never
+    /// authenticated from this address share one attempt per `timing.handshake_backoff`. At most `failed_handshakes`
+    /// failures are counted per bridge. Default 100; 1 to 1 000 000.
     pub failed_handshakes_per_address: usize,
-    /// Failed handshakes for one bridge from all addresses together. After that, an address must wait after its first
-    /// failure. An address that has not failed never has to wait because of others. Default 20; 1 to 1 000 000.
+    /// Maximum number of failed handshakes per bridge, over all addresses. Above it, the backoff for an address starts
+    /// at its first failure. Addresses without failures are never delayed. Default 20; 1 to 1 000 000.
     pub failed_handshakes_per_bridge: usize,
     /// Time within which a new connection must authenticate, including TLS. The time in the queues of the node does not
     /// count. Default 10s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_timeout: Duration,
-    /// Stanzas that wait for one session; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 10 000; 1 to 1 000 000. The
-    /// sender of a stanza to a full queue gets `resource-constraint`.
+    /// Maximum number of stanzas queued for one session. The value is read when the cluster is initialised; `xmpp
+    /// cluster limits` changes it later. Default 10 000; 1 to 1 000 000. The sender of a stanza to a full queue gets
+    /// `resource-constraint`.
     pub session_queue_stanzas: usize,
-    /// Bytes that wait for one session; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice
-    /// `max_stanza_bytes`.
+    /// Maximum number of bytes queued for one session. The value is read when the cluster is initialised; `xmpp cluster
+    /// limits` changes it later. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice `max_stanza_bytes`.
     pub session_queue_bytes: usize,
-    /// Bytes that wait for all sessions together; counts when the cluster is initialised, and `xmpp cluster limits` changes it later. Default 268 435 456; 1 048 576 to 68 719 476 736, and at least
+    /// Maximum number of bytes queued for all sessions together. The value is read when the cluster is initialised;
+    /// `xmpp cluster limits` changes it later. Default 268 435 456; 1 048 576 to 68 719 476 736, and at least
     /// `session_queue_bytes`.
     pub state_bytes: usize,
-    /// Stanzas of one session that were read but are not accepted yet; then its socket is not read. Default 256;
-    /// 1 to 65 536.
+    /// Maximum number of stanzas per session that are received but not yet accepted. At the limit, the node stops
+    /// reading from the socket. Default 256; 1 to 65 536.
     pub session_window_stanzas: usize,
-    /// Bytes of one session that were read but are not accepted yet. Default 1 048 576; 10 000 to 67 108 864, and
-    /// at least `max_stanza_bytes`.
+    /// Maximum number of bytes per session that are received but not yet accepted. Default 1 048 576; 10 000 to 67 108
+    /// 864, and at least `max_stanza_bytes`.
     pub session_window_bytes: usize,
-    /// Bytes of log after which a snapshot is taken; more with a large snapshot or very many users and sessions. Default 8 388 608; 1 048 576 to 17 179 869 184.
+    /// Log size in bytes that triggers a snapshot. The threshold increases if the snapshot is large or there are very
+    /// many users and sessions. Default 8 388 608; 1 048 576 to 17 179 869 184.
     pub snapshot_log_bytes: usize,
 }
 
@@ -180,7 +183,7 @@ impl Limits {
             (
                 "session_queue_bytes",
                 self.session_queue_bytes / 2 >= self.max_stanza_bytes,
-                "must be at least twice limits.max_stanza_bytes, or a queue could not take one stanza",
+                "must be at least twice limits.max_stanza_bytes, so that the largest stanza fits in a queue",
             ),
             (
                 "state_bytes",

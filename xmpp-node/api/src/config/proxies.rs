@@ -81,12 +81,12 @@ impl Clients {
             (
                 "http_listen",
                 alone && self.http_listen.is_some(),
-                "needs clients.trusted_proxies: without TLS, only the proxies that it names are served",
+                "needs clients.trusted_proxies: without TLS, only trusted proxies may connect",
             ),
             (
                 "proxy_protocol",
                 alone && !self.proxy_protocol.is_empty(),
-                "needs clients.trusted_proxies: only the proxies that it names may send the header",
+                "needs clients.trusted_proxies: only trusted proxies may send a PROXY header",
             ),
         ];
         let broken = rules.into_iter().filter(|(_, broken, _)| *broken);

@@ -8,56 +8,57 @@ use super::Clients;
 use super::check::{Range, ranges};
 use crate::time::duration_text;
 
-/// Timeouts. Each field's range is enforced at start, and so are the rules between them.
+/// Timeouts. Their ranges and the constraints between them are checked at startup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
-    /// How long a session without a stream keeps its queue before its stanzas become errors. Default 30s; 1s to 1h,
-    /// and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can say otherwise for clients. If neither
-    /// section has this key, the session of a client waits 10m after its node has failed.
+    /// How long a disconnected session keeps its queue. After this timeout, the senders of queued stanzas receive
+    /// errors. Default 30s; 1s to 1h, and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can
+    /// override it for clients. If neither section has this key, the session of a client waits 10m after its node has
+    /// failed.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
     /// How long a node without a quorum keeps its streams before it closes them. Default 5s;
     /// 500ms to 10m, and at least four times `election_max`, so that no ordinary election closes a stream.
     #[serde(with = "duration_text")]
     pub quorum_grace: Duration,
-    /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Writing to disk must stay well below it.
-    /// While a quorum answers, it doubles if `silence` and `election_max` are at least six times as long.
+    /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Disk write latency must be well below this
+    /// interval. While a quorum responds, the interval is doubled if `silence` and `election_max` are at least six
+    /// times as long.
     #[serde(with = "duration_text")]
     pub heartbeat: Duration,
-    /// Shortest time without a heartbeat after which a follower stands for election. Default 150ms; 50ms to 30s,
-    /// and at least twice `heartbeat`.
+    /// Shortest time without a heartbeat after which a follower starts an election. Default 150ms; 50ms to 30s, and at
+    /// least twice `heartbeat`.
     #[serde(with = "duration_text")]
     pub election_min: Duration,
-    /// Longest time without a heartbeat after which a follower stands for election. Default 300ms; 100ms to 1m, and
+    /// Longest time without a heartbeat after which a follower starts an election. Default 300ms; 100ms to 1m, and
     /// above `election_min`. Failover from a silent leader takes up to twice as long.
     #[serde(with = "duration_text")]
     pub election_max: Duration,
-    /// Silence after which a node counts as down, and a node without contact writes nothing more. Default 300ms;
-    /// 100ms to 1m, and at least three times `heartbeat`.
+    /// Time without messages after which a node is considered down, and after which an isolated node stops writing.
+    /// Default 300ms; 100ms to 1m, and at least three times `heartbeat`.
     #[serde(with = "duration_text")]
     pub silence: Duration,
-    /// How long a component may leave a ping of ours unanswered before it is marked `unconfirmed`. Default 10s;
-    /// 1s to 10m.
+    /// Time within which a component must respond to a ping. Otherwise it is marked `unconfirmed`. Default 10s; 1s to
+    /// 10m.
     #[serde(with = "duration_text")]
     pub barrier_timeout: Duration,
-    /// How long a component or client may be silent before it gets a ping, which it has 10 s to answer.
-    /// Default 30s; 5s to 1h. XEP-0478 announces it as `idle-seconds`. `[clients]` can say otherwise for clients.
+    /// Idle time after which the node pings a component or client. The response must arrive within 10 s. Default 30s;
+    /// 5s to 1h. XEP-0478 announces it as `idle-seconds`. `[clients]` can override it for clients.
     #[serde(with = "duration_text")]
     pub idle_timeout: Duration,
-    /// How long a bridge whose handshakes failed too often must wait at first; see `limits.failed_handshakes`. Default
-    /// 1s; 100ms to 1m.
+    /// Initial backoff for a bridge after too many failed handshakes; see `limits.failed_handshakes`. Default 1s; 100ms
+    /// to 1m.
     #[serde(with = "duration_text")]
     pub handshake_backoff: Duration,
-    /// How long it must wait at most. Default 30s; 100ms to 1h, and at least `handshake_backoff`.
+    /// Maximum backoff after failed handshakes. Default 30s; 100ms to 1h, and at least `handshake_backoff`.
     #[serde(with = "duration_text")]
     pub handshake_backoff_max: Duration,
-    /// How long a planned stop may take from the signal to the exit of the process. Default 10s; 1s to 10m.
+    /// Maximum duration of a graceful shutdown, from the signal to the exit of the process. Default 10s; 1s to 10m.
     #[serde(with = "duration_text")]
     pub stop_timeout: Duration,
-    /// How long all members must have supported a higher level before the leader raises the cluster to the newest
-    /// level that all support; then none can go back to an older release. With `"0ms"` only `xmpp cluster level raise`
-    /// does it. Default 12h; 0ms to 720h.
+    /// Delay before the leader raises the cluster to the highest level that all members support. After that, members
+    /// cannot be downgraded. `"0ms"` disables this; use `xmpp cluster level raise` instead. Default 12h; 0ms to 720h.
     // Releases before 0.2.0 refuse the key, so the operator must not write it without need.
     #[serde(with = "duration_text", skip_serializing_if = "is_usual_raise")]
     pub raise_level_after: Duration,
@@ -116,12 +117,12 @@ impl Clients {
             (
                 "detach_timeout",
                 self.detach_timeout.is_none() || timing.detach >= usual.quorum_grace,
-                "must be at least timing.quorum_grace, or sessions end before their clients may move on",
+                "must be at least timing.quorum_grace, so that clients can reconnect before their sessions expire",
             ),
             (
                 "detach_timeout_max",
                 timing.detach_max >= timing.detach,
-                "must be at least clients.detach_timeout, which clients get that ask for nothing",
+                "must be at least clients.detach_timeout, the default resumption timeout",
             ),
         ]
     }
@@ -188,7 +189,7 @@ impl Timing {
             (
                 "election_max",
                 self.election_max > self.election_min,
-                "must be above timing.election_min, or candidates would stand at the same time for ever",
+                "must be above timing.election_min, so that election timeouts can be randomized",
             ),
             (
                 "silence",
@@ -208,7 +209,7 @@ impl Timing {
             (
                 "detach_timeout",
                 self.detach_timeout >= self.quorum_grace,
-                "must be at least timing.quorum_grace, or stanzas expire before their peers may move on",
+                "must be at least timing.quorum_grace, so that recipients can reconnect before their stanzas expire",
             ),
         ]
     }

@@ -47,7 +47,7 @@ pub enum Resource {
     Budget,
     /// The stanzas in all queues, which `limits.state_bytes` bounds.
     State,
-    /// The same, up to the point at which messages for offline users bounce.
+    /// The queued stanzas, measured against the threshold at which offline messages bounce.
     Offline,
     /// The records that wait for the stores.
     Journal,

@@ -16,10 +16,10 @@ pub struct DiskStatus {
     pub sync_p99_us: u64,
     /// `timing.heartbeat` in microseconds, as it is configured; a sync should take much less.
     pub heartbeat_us: u64,
-    /// Free space for the node's user where the state is, in bytes; none if the system does not tell.
+    /// Free space in the data directory in bytes, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
-    /// The write or sync that is under way; of several, one that hangs.
+    /// The write or sync in progress. If there are several, a hanging one is preferred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
 }
@@ -31,7 +31,7 @@ pub struct PendingWrite {
     pub file: DiskFile,
     /// For how long it has run, in milliseconds.
     pub age_ms: u64,
-    /// Whether the node takes its disk for hanging, since a working one would have finished.
+    /// Whether the operation has run so long that the disk is considered hung.
     pub hangs: bool,
 }
 

@@ -16,7 +16,8 @@ pub struct Divergence {
     pub index: u64,
     /// When it stopped.
     pub since: Timestamp,
-    /// No majority of the voters can have its state, so it has stopped for good. Otherwise it waits for further voters.
+    /// Whether the node has stopped permanently because no majority can share its state. If false, it is waiting for
+    /// more voters.
     pub decided: bool,
 }
 

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{NodeStatus, PeerStatus, PendingWrite, Readiness};
 
-/// What a member tells the others about itself.
+/// The health that a member reports to its peers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
     /// Whether it accepts stanzas now.
     pub ready: Readiness,
-    /// Whether it refuses new streams, as `drain` asked it to.
+    /// Whether the node is draining and rejects new streams.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub draining: bool,
     /// The operation that its disk has not finished yet.
@@ -20,7 +20,7 @@ pub struct Health {
     /// Its store, if the cluster has one. A member whose store fails still serves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
-    /// The newest report on the backup volume that it has. A status has it among its capacities instead.
+    /// The latest backup volume report. In a node status, it appears under the capacities instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_volume: Option<super::BackupVolume>,
     /// When the member last created a backup.

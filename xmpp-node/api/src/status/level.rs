@@ -28,7 +28,7 @@ impl LevelStatus {
 /// The build that a member runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BuildStatus {
-    /// Its version, such as `0.2.0 (1a2b3c4)`; none if it is older than 0.2.0, which does not tell it.
+    /// The version, such as `0.2.0 (1a2b3c4)`; absent for releases before 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// The highest level that it supports.

@@ -20,12 +20,11 @@ pub struct PeerStatus {
     pub role: MemberRole,
     /// Whether it is the leader.
     pub leader: bool,
-    /// Whether this node hears from it now.
+    /// Whether the member is reachable from this node.
     pub reachable: bool,
     /// When `reachable` last changed.
     pub since: Timestamp,
-    /// Whether it holds the log up to the last heartbeat or so. Only the leader knows; other nodes have `None` here,
-    /// unless it `differs`.
+    /// Whether the member's log is up to date. Only the leader reports this, unless `differs` is true.
     pub caught_up: Option<bool>,
     /// Whether its state differs from this node's, or it says that it has stopped because states differ.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -33,16 +32,16 @@ pub struct PeerStatus {
     /// Why the last attempt to reach it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<LinkFailure>,
-    /// The build that it runs; none if it does not tell this node.
+    /// The member's build, if reported.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<BuildStatus>,
-    /// The port at which it serves clients, or else bridges; none if it does not tell this node.
+    /// The member's client port, or otherwise its bridge port, if reported.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub served_port: Option<u16>,
     /// The measured round trip to it, in microseconds; none while it is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
-    /// What it said of itself within the last seconds; none if it does not tell this node.
+    /// The health that the member reported in the last few seconds, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
 }

@@ -48,7 +48,7 @@ pub struct StrangerStatus {
     pub refusal: RefusalStatus,
 }
 
-/// Connections that a node has refused for one cause. Wrong passwords are no such cause.
+/// Connections that a node rejected for one cause, excluding wrong passwords.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClientRefusal {
     /// The cause.
@@ -84,7 +84,7 @@ pub enum ClientRefusalCause {
     Token,
     /// It spoke HTTP or XMPP without TLS at a port for TLS.
     MissingTls,
-    /// It began with TLS at a port that does not.
+    /// The client started TLS on a port without direct TLS.
     UnexpectedTls,
     /// The TLS handshake failed.
     Tls,
@@ -98,7 +98,7 @@ pub enum ClientRefusalCause {
     Upgrade,
     /// A limit was reached.
     Limit,
-    /// Too many log-ins from its address had failed.
+    /// Too many logins from its address had failed.
     TooManyFailures,
     /// One of Jitsi's programs gave a wrong password.
     JitsiPassword,

@@ -10,7 +10,7 @@ pub struct StoreStatus {
     pub backend: StoreBackend,
     /// Whether it does its work.
     pub state: StoreState,
-    /// The cause of that state, such as the message of the database; for a complete store, what keeps a move from ending.
+    /// The cause of the state, such as a database error, or the reason why a move cannot finish.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// The number of the last record that it has synced.
@@ -39,7 +39,7 @@ pub enum StoreBackend {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StoreState {
-    /// It has each record that the journal has dropped, and takes new ones.
+    /// The store has all records removed from the journal, and accepts new records.
     #[default]
     Complete,
     /// It copies what it lacks from another member.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{NodeStatus, PeerStatus};
 
-/// The times in force. Each is its configured value, or more where the round trips need that.
+/// The effective timeouts: the configured values, increased if round-trip times require it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TimingStatus {
     /// Between two heartbeats, in milliseconds.

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What a node offers to web apps, and how many people without a password and rooms there are in the cluster.
+/// The node's settings for web apps, and the numbers of anonymous users and rooms in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAppStatus {
     /// Browsers, by WebSocket.
@@ -17,7 +17,7 @@ pub struct WebAppStatus {
     /// Whether they need a token.
     #[serde(default)]
     pub tokens: bool,
-    /// The relays that clients are told of.
+    /// The relays announced to clients.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<RelayStatus>,
     /// Users without a password.

@@ -1,10 +1,10 @@
 //! The limits of one bridge, as `xmpp callbridge` changes and prints them.
 
 use clap::Args;
-use xmpp_node_api::admin::{BridgeLimits, Request, Response};
+use xmpp_node_api::admin::{BridgeLimits, Request, call};
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Answer, Failure, Output, confirm, odd, typed_name};
+use crate::{Answer, Failure, Output, confirm, typed_name};
 
 #[derive(Debug, Args)]
 pub(crate) struct Set {
@@ -87,14 +87,13 @@ pub(super) async fn limits_after(
     name: &str,
     named: BridgeLimits,
 ) -> Result<BridgeLimits, Failure> {
-    let present = match client.call(&Request::ListBridges { reveal: false }).await? {
-        Response::Bridges(all) => all
-            .iter()
-            .find(|it| it.name == name)
-            .map(|it| it.limits)
-            .unwrap_or_default(),
-        other => return Err(odd(&other)),
-    };
+    let present = client
+        .request(call::ListBridges { reveal: false })
+        .await?
+        .iter()
+        .find(|it| it.name == name)
+        .map(|it| it.limits)
+        .unwrap_or_default();
     if named.is_empty() {
         let warning = format!(
             "No option was given, so all limits of {name} will be removed: {}",

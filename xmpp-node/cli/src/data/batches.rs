@@ -10,8 +10,8 @@ use tokio::task::spawn_blocking;
 use xmpp_core::modules::muc::ROOMS;
 use xmpp_core::modules::shared_roster::MEMBERS;
 use xmpp_migrate::{Notes, Remarks, Source};
+use xmpp_node_api::admin::call;
 use xmpp_node_api::admin::transfer::{Import, Imported, MAX_IMPORT_BYTES, Record, RecordData};
-use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_client::admin::AdminClient;
 
 use super::report::{Found, Totals, kind_of};
@@ -46,23 +46,20 @@ pub(super) async fn send(
     let ((sender, mut batches), source) = (mpsc::channel(1), Arc::clone(source));
     let making = spawn_blocking(move || make(&source, pass, &sender));
     while let Some(records) = batches.recv().await {
-        let request = Request::Import(
+        let request = call::Import(
             Import {
                 records,
                 dry_run: pass != Pass::Import,
             }
             .into(),
         );
-        match (super::call(client, &request).await?, &request) {
-            (Response::Imported(answer), Request::Import(import)) => {
-                done.fetch_add(
-                    import.records.iter().map(|it| kind_of(&it.data).1).sum(),
-                    Ordering::Relaxed,
-                );
-                add(totals, &import.records, *answer);
-            }
-            _ => return Err(super::unexpected()),
-        }
+        let answer = super::call(client, &request).await?;
+        let call::Import(import) = request;
+        done.fetch_add(
+            import.records.iter().map(|it| kind_of(&it.data).1).sum(),
+            Ordering::Relaxed,
+        );
+        add(totals, &import.records, *answer);
     }
     let made = making
         .await

@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Args;
 use xmpp_migrate::{Notes, Writer};
-use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Request, Response, Search};
+use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::report::{Found, kind_of, section};
-use super::{call, unexpected, with_progress};
+use super::{call, with_progress};
 use crate::{Answer, Failure, Output};
 
 /// The longest name of a file.
@@ -143,10 +143,7 @@ impl ExportArguments {
     }
 
     async fn chosen(&self, export: &mut Export<'_>) -> Result<(), Failure> {
-        let Response::Domains(domains) = call(export.client, &Request::ListDomains {}).await?
-        else {
-            return Err(unexpected());
-        };
+        let domains = call(export.client, &call::ListDomains {}).await?;
         for name in &self.user {
             let first = domains.first().filter(|_| !name.contains('@'));
             export
@@ -171,29 +168,21 @@ impl ExportArguments {
 impl Export<'_> {
     /// All users, and then all rooms.
     async fn all(&mut self, domain: Option<String>) -> Result<(), Failure> {
-        for request in [Request::FindUsers, Request::FindRooms] {
+        for users in [true, false] {
             let mut search = Search {
                 domain: domain.clone(),
                 limit: Some(MAX_PAGE),
                 ..Search::default()
             };
             loop {
-                let (owners, next): (Vec<_>, _) =
-                    match call(self.client, &request(search.clone())).await? {
-                        Response::UserPage(page) => {
-                            (page.users.into_iter().map(|it| it.jid).collect(), page.next)
-                        }
-                        Response::RoomPage(page) => (
-                            page.rooms
-                                .rooms
-                                .into_iter()
-                                .filter(|it| it.persistent)
-                                .map(|it| it.jid)
-                                .collect(),
-                            page.next,
-                        ),
-                        _ => return Err(unexpected()),
-                    };
+                let (owners, next): (Vec<_>, _) = if users {
+                    let page = call(self.client, &call::FindUsers(search.clone())).await?;
+                    (page.users.into_iter().map(|it| it.jid).collect(), page.next)
+                } else {
+                    let page = call(self.client, &call::FindRooms(search.clone())).await?;
+                    let rooms = page.rooms.rooms.into_iter().filter(|it| it.persistent);
+                    (rooms.map(|it| it.jid).collect(), page.next)
+                };
                 for owner in owners {
                     match self.owner(&owner).await {
                         // It is anonymous, or was removed meanwhile.
@@ -214,17 +203,14 @@ impl Export<'_> {
     async fn owner(&mut self, owner: &str) -> Result<(), Failure> {
         let (mut after, mut own) = (None, None);
         loop {
-            let Response::Exported(page) = call(
+            let page = call(
                 self.client,
-                &Request::Export {
+                &call::Export {
                     owner: owner.to_owned(),
                     after,
                 },
             )
-            .await?
-            else {
-                return Err(unexpected());
-            };
+            .await?;
             for record in page.records {
                 self.found.count(&record.data);
                 self.done

@@ -9,12 +9,12 @@ use clap::Args;
 use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_migrate::{DomainKind, Options, Source};
-use xmpp_node_api::admin::{ClusterLimits, Request, Response, Search};
+use xmpp_node_api::admin::{ClusterLimits, Search, call};
 use xmpp_node_client::admin::AdminClient;
 
 use super::batches::{self, Pass};
 use super::report::{ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, steps_text};
-use super::{unexpected, with_progress};
+use super::with_progress;
 use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
@@ -66,9 +66,7 @@ impl ImportArguments {
         )
         .await?;
         steps.extend(missing_services(client, &totals.found).await?);
-        let Response::Limits(limits) = client.call(&Request::ShowLimits {}).await? else {
-            return Err(unexpected());
-        };
+        let limits = client.request(call::ShowLimits {}).await?;
         steps.extend(missing_space(&totals, &limits));
         for step in &mut steps {
             step.fix = crate::managed::advice(&step.fix);
@@ -178,16 +176,12 @@ async fn missing_domains(
     client: &AdminClient,
     domains: &BTreeMap<String, DomainKind>,
 ) -> Result<Vec<Step>, Failure> {
-    let rooms = Request::FindRooms(Search {
+    let rooms = call::FindRooms(Search {
         limit: Some(1),
         ..Search::default()
     });
-    let (Response::Domains(of_users), Response::RoomPage(page)) = (
-        client.call(&Request::ListDomains {}).await?,
-        client.call(&rooms).await?,
-    ) else {
-        return Err(unexpected());
-    };
+    let of_users = client.request(call::ListDomains {}).await?;
+    let page = client.request(rooms).await?;
     let (mut has_default, mut steps) = (page.rooms.domain.is_some(), Vec::new());
     for (given, kind) in domains {
         // Only what is a domain becomes part of a command that somebody will paste.
@@ -227,9 +221,7 @@ async fn missing_domains(
 }
 
 async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<Step>, Failure> {
-    let Response::Chat(chat) = client.call(&Request::ShowChat {}).await? else {
-        return Err(unexpected());
-    };
+    let chat = client.request(call::ShowChat {}).await?;
     let needs = [
         (ARCHIVED, chat.archive),
         (ITEMS, chat.pep),

@@ -4,14 +4,12 @@ use std::mem::discriminant;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use xmpp_node_api::admin::{
-    Directory, Hook, Ldap, LdapTls, Oidc, Request, Response, Secret, TryDirectory,
-};
+use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc, Secret, TryDirectory, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{say, step};
 
 use crate::terminal::inline;
-use crate::{Failure, odd, prompt};
+use crate::{Failure, prompt};
 
 /// The groups of arguments that together have all settings of a directory.
 pub(crate) const GROUPS: [&str; 4] = ["directory", "LdapOptions", "OidcOptions", "HookOptions"];
@@ -249,13 +247,9 @@ impl DirectoryOptions {
             domain: domain.to_owned(),
             directory: Some(directory.clone()),
         };
-        let report = match client
-            .call(&Request::TryDirectory(Box::new(request)))
-            .await?
-        {
-            Response::DirectoryReport(report) => report,
-            other => return Err(odd(&other)),
-        };
+        let report = client
+            .request(call::TryDirectory(Box::new(request)))
+            .await?;
         for found in &report.found {
             step(format_args!("{}", inline(found)));
         }

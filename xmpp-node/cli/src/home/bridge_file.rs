@@ -5,14 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use xmpp_node_api::admin::{
-    Bridge, BridgeLimits, BridgeSecret, KnownBridge, Request, Response, Secret,
-};
+use xmpp_node_api::admin::{Bridge, BridgeLimits, BridgeSecret, KnownBridge, Request, Secret};
 use xmpp_node_client::admin::AdminClient;
 
 use super::node_file::NodeFile;
 use super::{Home, damaged};
-use crate::{Failure, odd};
+use crate::Failure;
 
 /// The most bridges that a cluster may have.
 const MOST: usize = 4096;
@@ -111,10 +109,7 @@ impl BridgeFile {
                 name: name.clone(),
                 secret: self.secrets.get(name).cloned(),
             };
-            match client.call(&put).await? {
-                Response::Bridge(_) => {}
-                other => return Err(odd(&other)),
-            }
+            client.call(&put).await?;
             self.forget(name);
             self.save(home)?;
         }

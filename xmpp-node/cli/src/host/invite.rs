@@ -1,11 +1,11 @@
 //! `xmpp invite` makes an invitation for further hosts, or revokes all invitations.
 
 use clap::Args;
-use xmpp_node_api::admin::{Invitation, Invite, Request, Response};
+use xmpp_node_api::admin::{Invitation, Invite, call};
 use xmpp_node_api::time::parse_duration;
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Answer, Failure, Output, odd};
+use crate::{Answer, Failure, Output};
 
 /// What stands before an invitation in the line that people copy.
 pub(super) const COMMAND: &str = "xmpp join ";
@@ -52,10 +52,7 @@ impl InviteCommand {
 }
 
 pub(super) async fn ask(client: &AdminClient, wanted: Invite) -> Result<Invitation, Failure> {
-    match client.call(&Request::Invite(Box::new(wanted))).await? {
-        Response::Invitation(made) => Ok(*made),
-        other => Err(odd(&other)),
-    }
+    Ok(*client.request(call::Invite(Box::new(wanted))).await?)
 }
 
 /// The line that joins further hosts, after a sentence about it.

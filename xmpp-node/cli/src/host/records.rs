@@ -7,11 +7,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::Serialize;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{Request, Response};
+use xmpp_node_api::admin::call;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Answer, Failure, Output, odd};
+use crate::{Answer, Failure, Output};
 
 /// The records of a cluster.
 #[derive(Debug, Serialize)]
@@ -46,10 +46,11 @@ pub(crate) async fn show(client: &AdminClient, output: Output) -> Result<Answer,
 
 impl Records {
     pub(super) async fn of(client: &AdminClient) -> Result<Self, Failure> {
-        let url = match client.call(&Request::ShowChat {}).await? {
-            Response::Chat(chat) => chat.upload.map(|it| it.url),
-            other => return Err(odd(&other)),
-        };
+        let url = client
+            .request(call::ShowChat {})
+            .await?
+            .upload
+            .map(|it| it.url);
         let status = client.status().await?;
         let serves = status.serves.as_ref();
         let serves =

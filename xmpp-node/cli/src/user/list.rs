@@ -3,13 +3,13 @@
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use xmpp_node_api::admin::{
-    DisabledBy, ErrorCode, MAX_PAGE, Only, Request, Response, Search, User, UserDetails,
+    DisabledBy, ErrorCode, MAX_PAGE, Only, Search, User, UserDetails, call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::nearest::instead;
 
 use crate::terminal::inline;
-use crate::{Answer, Failure, Output, odd, typed_name};
+use crate::{Answer, Failure, Output, typed_name};
 
 #[derive(Debug, Args)]
 pub(crate) struct List {
@@ -87,10 +87,7 @@ async fn find(client: &AdminClient, mut search: Search) -> Result<Vec<UserDetail
     let mut users = Vec::new();
     search.limit = Some(MAX_PAGE);
     loop {
-        let page = match client.call(&Request::FindUsers(search.clone())).await? {
-            Response::UserPage(page) => page,
-            other => return Err(odd(&other)),
-        };
+        let page = client.request(call::FindUsers(search.clone())).await?;
         users.extend(page.users);
         search.after = page.next;
         if search.after.is_none() {
@@ -100,10 +97,7 @@ async fn find(client: &AdminClient, mut search: Search) -> Result<Vec<UserDetail
 }
 
 async fn of_older_node(client: &AdminClient) -> Result<Vec<User>, Failure> {
-    match client.call(&Request::ListUsers {}).await? {
-        Response::Users(users) => Ok(users),
-        other => Err(odd(&other)),
-    }
+    Ok(client.request(call::ListUsers {}).await?)
 }
 
 /// Whether the node is of a release that does not have the request.
@@ -123,15 +117,11 @@ pub(crate) fn newer(failure: Failure) -> Failure {
 }
 
 pub(crate) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {
-    match client
-        .call(&Request::ShowUser {
+    Ok(*client
+        .request(call::ShowUser {
             name: name.to_owned(),
         })
-        .await?
-    {
-        Response::User(user) => Ok(*user),
-        other => Err(odd(&other)),
-    }
+        .await?)
 }
 
 /// Fails unless the user exists.

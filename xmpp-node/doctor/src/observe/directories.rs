@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::timeout;
-use xmpp_node_api::admin::{Request, Response, TryDirectory};
+use xmpp_node_api::admin::{TryDirectory, call};
 use xmpp_node_client::admin::AdminClient;
 
 use super::Scope;
@@ -24,12 +24,12 @@ pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory>
         domains.map(move |it| (status.name.clone(), it.name.clone(), endpoint.clone()))
     });
     let tried = all.map(|(node, domain, endpoint)| async move {
-        let request = Request::TryDirectory(Box::new(TryDirectory {
+        let request = call::TryDirectory(Box::new(TryDirectory {
             domain: domain.clone(),
             directory: None,
         }));
-        match timeout(TIMEOUT, AdminClient::new(endpoint).call(&request)).await {
-            Ok(Ok(Response::DirectoryReport(report))) => Some(TriedDirectory {
+        match timeout(TIMEOUT, AdminClient::new(endpoint).request(request)).await {
+            Ok(Ok(report)) => Some(TriedDirectory {
                 node,
                 domain,
                 report: *report,

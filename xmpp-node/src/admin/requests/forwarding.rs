@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
 
 use super::invitation::REVOKE;
 use crate::node::Node;
@@ -35,22 +35,10 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const REMOVAL: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(20);
 
-/// Whether only the leader can fulfil a request.
-const fn is_for_the_leader(request: &Request) -> bool {
-    matches!(
-        request,
-        Request::AddLearner { .. }
-            | Request::ChangeVoters { .. }
-            | Request::RemoveMember { .. }
-            | Request::TransferLeader { .. }
-            | Request::RaiseLevel { .. }
-    )
-}
-
 impl Node {
     /// Fulfils a request here, or forwards it to the leader.
     pub(super) async fn fulfil_or_forward(&self, request: Request) -> Result<Response, AdminError> {
-        let for_the_leader = is_for_the_leader(&request).then(|| request.clone());
+        let for_the_leader = (request.runs() == Runs::OnLeader).then(|| request.clone());
         let result = self.fulfil(request).await;
         match (result, for_the_leader) {
             (Err(error), Some(request)) if error.code == ErrorCode::NotLeader => {
@@ -100,7 +88,7 @@ impl Node {
 
     async fn fulfil_for_peer(&self, body: &[u8]) -> Bytes {
         let request = match serde_json::from_slice::<Request>(body) {
-            Ok(request) if body.len() <= MAX_BYTES && is_for_the_leader(&request) => request,
+            Ok(request) if body.len() <= MAX_BYTES && request.runs() == Runs::OnLeader => request,
             // The other node cannot read an empty answer, and reports a failure.
             _ => return Bytes::new(),
         };

@@ -121,7 +121,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             instead("ca = \"ca.crt\"\n", ""),
             "peer.ca",
-            "must be given, or else peer.trust",
+            "is required unless peer.trust is set",
         ),
         (
             with("peer", "trust = \"ca.crt\""),
@@ -141,7 +141,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("peer", "trust_names = [\"xmpp2.example.test\"]"),
             "peer.trust_names",
-            "and that is not given",
+            "requires peer.trust",
         ),
         (
             instead(
@@ -385,7 +385,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "bears no role",
+            "has no role",
         ),
         (
             &|p| {

@@ -5,14 +5,12 @@ mod changes;
 use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{
-    AdminError, MessagePage, MessageSearch, Request, Response, Secret, TopConsumers,
-};
+use xmpp_node_api::admin::{AdminError, MessagePage, MessageSearch, Secret, TopConsumers, call};
 use xmpp_web::page::{card, when};
 
 use super::form::{Form, Kind, invalid};
 use super::parts::{ACTION, report, table, text, url};
-use super::{Admin, Page, Routes, Trouble};
+use super::{Admin, Page, Routes};
 
 const SECTION: &str = "/abuse";
 const MESSAGES: &str = "/abuse/messages";
@@ -24,10 +22,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn show(admin: Admin, form: Form) -> Page {
-    let Response::TopConsumers(all) = admin.ask(Request::TopConsumers { limit: None }).await?
-    else {
-        return Err(Trouble::odd());
-    };
+    let all = admin.request(call::TopConsumers { limit: None }).await?;
     let actions = html! {
         a.button href=(MESSAGES) { "Find a message" }
         a.button href="/abuse/file" { "Delete a file" }
@@ -96,10 +91,7 @@ async fn find(admin: &Admin, form: &Form) -> Result<MessagePage, AdminError> {
             .map_err(|_| invalid("until", "must be a time such as 2026-03-01T12:00:00Z"))?,
         limit: None,
     };
-    match admin.ask(Request::FindMessages(search.into())).await? {
-        Response::Messages(page) => Ok(page),
-        _ => Err(*Trouble::odd().0),
-    }
+    admin.request(call::FindMessages(search.into())).await
 }
 
 fn results(form: &Form, page: &MessagePage) -> Markup {

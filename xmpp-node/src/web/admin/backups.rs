@@ -10,14 +10,14 @@ use axum::routing::get;
 use maud::html;
 use xmpp_backup::age::{Lock, Sealer, seal};
 use xmpp_backup::write_label;
-use xmpp_node_api::admin::{AdminError, Request, Response};
+use xmpp_node_api::admin::{AdminError, call};
 use xmpp_node_api::backup::Contents;
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{card, csrf, when, with_commands};
 
 use super::form::{Form, invalid};
 use super::storage::storage;
-use super::{Admin, Page, Routes, Trouble};
+use super::{Admin, Page, Routes};
 use crate::admin::{WriteBackup, backup};
 use crate::web::overview::last_backup;
 
@@ -35,9 +35,7 @@ async fn show(admin: Admin, mut form: Form) -> Page {
             Err(error) => form.fail(error),
         }
     }
-    let Response::Status(status) = admin.ask(Request::Status {}).await? else {
-        return Err(Trouble::odd());
-    };
+    let status = admin.request(call::Status {}).await?;
     let last = html! {
         @match last_backup(&status, storage(&admin).await?.last_backup) {
             Some(made) => p { "The last backup was created on " strong { (when(made)) " UTC" } "." },
@@ -86,9 +84,7 @@ async fn sealed(admin: &Admin, form: &Form) -> Result<WriteBackup, AdminError> {
 }
 
 async fn download(admin: &Admin, write: WriteBackup) -> Page {
-    let Response::Status(status) = admin.ask(Request::Status {}).await? else {
-        return Err(Trouble::odd());
-    };
+    let status = admin.request(call::Status {}).await?;
     let name = file_name(
         Timestamp::now(),
         status.cluster_id.as_deref().unwrap_or_default(),

@@ -4,7 +4,7 @@ use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{
     AdminError, Domain, DomainPart, DomainStatus, ErasureTarget, ErrorCode, MAX_PAGE, Request,
-    Response, Search,
+    Search, call,
 };
 use xmpp_node_api::dns_name;
 use xmpp_web::page::{Mood, badge, when, with_commands};
@@ -30,10 +30,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn all(admin: &Admin) -> Result<Vec<DomainStatus>, Trouble> {
-    match admin.ask(Request::ListDomains {}).await? {
-        Response::Domains(domains) => Ok(domains),
-        _ => Err(Trouble::odd()),
-    }
+    Ok(admin.request(call::ListDomains {}).await?)
 }
 
 /// The domain that a form names.
@@ -187,9 +184,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         limit: Some(MAX_PAGE),
         ..Search::default()
     };
-    let Response::UserPage(page) = admin.ask(Request::FindUsers(search)).await? else {
-        return Err(Trouble::odd());
-    };
+    let page = admin.request(call::FindUsers(search)).await?;
     let users = !page.users.is_empty();
     let request = |form: &Form| match users && form.trimmed("confirm") != name {
         true => Err(invalid("confirm", "this is not the name of the domain")),

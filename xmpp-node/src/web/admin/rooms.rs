@@ -5,7 +5,7 @@ mod settings;
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{Request, Response, Room, RoomDetails};
+use xmpp_node_api::admin::{Room, RoomDetails, call};
 use xmpp_web::page::{Mood, badge, card, when};
 
 use super::form::Form;
@@ -23,9 +23,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn list(admin: Admin, form: Form) -> Page {
-    let Response::RoomPage(page) = admin.ask(Request::FindRooms(search(&form))).await? else {
-        return Err(Trouble::odd());
-    };
+    let page = admin.request(call::FindRooms(search(&form))).await?;
     let row = |room: &Room| {
         [
             html! { a href=(about("/room", &room.jid)) { (text(&room.jid)) } },
@@ -82,15 +80,11 @@ fn kind(room: &Room) -> Markup {
 
 /// The room that a form names.
 async fn room(admin: &Admin, form: &Form) -> Result<RoomDetails, Trouble> {
-    match admin
-        .ask(Request::ShowRoom {
+    Ok(admin
+        .request(call::ShowRoom {
             name: form.trimmed("name"),
         })
-        .await?
-    {
-        Response::Room(details) => Ok(details),
-        _ => Err(Trouble::odd()),
-    }
+        .await?)
 }
 
 async fn show(admin: Admin, form: Form) -> Page {

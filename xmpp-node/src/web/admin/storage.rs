@@ -3,7 +3,7 @@
 use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{Request, Response, Storage};
+use xmpp_node_api::admin::{Storage, call};
 use xmpp_web::page::{Mood, badge, card, rows, with_commands};
 
 use super::parts::{number, table};
@@ -14,10 +14,7 @@ pub(super) fn routes() -> Routes {
 }
 
 pub(super) async fn storage(admin: &Admin) -> Result<Box<Storage>, Trouble> {
-    match admin.ask(Request::ShowStorage {}).await? {
-        Response::Storage(storage) => Ok(storage),
-        _ => Err(Trouble::odd()),
-    }
+    Ok(admin.request(call::ShowStorage {}).await?)
 }
 
 async fn show(admin: Admin) -> Page {

@@ -4,7 +4,7 @@ mod changes;
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{DisabledBy, Request, Response, UserDetails};
+use xmpp_node_api::admin::{DisabledBy, UserDetails, call};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::form::Form;
@@ -22,9 +22,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn list(admin: Admin, form: Form) -> Page {
-    let Response::UserPage(page) = admin.ask(Request::FindUsers(search(&form))).await? else {
-        return Err(Trouble::odd());
-    };
+    let page = admin.request(call::FindUsers(search(&form))).await?;
     let row = |user: &UserDetails| {
         let mut nodes: Vec<&str> = user
             .devices
@@ -68,15 +66,11 @@ async fn list(admin: Admin, form: Form) -> Page {
 
 /// The user that a form names.
 async fn user(admin: &Admin, form: &Form) -> Result<Box<UserDetails>, Trouble> {
-    match admin
-        .ask(Request::ShowUser {
+    Ok(admin
+        .request(call::ShowUser {
             name: form.trimmed("name"),
         })
-        .await?
-    {
-        Response::User(user) => Ok(user),
-        _ => Err(Trouble::odd()),
-    }
+        .await?)
 }
 
 async fn show(admin: Admin, form: Form) -> Page {

@@ -4,7 +4,7 @@ use super::address_fault;
 use crate::admin::MessageSearch;
 use crate::config::Fault;
 
-pub(super) fn search(search: &MessageSearch) -> Option<Fault> {
+pub(in crate::admin) fn search(search: &MessageSearch) -> Option<Fault> {
     let owner = address_fault(&search.owner).map(|rule| Fault::new("owner", rule));
     owner
         .or_else(|| text("id", search.id.as_ref()?))
@@ -13,10 +13,10 @@ pub(super) fn search(search: &MessageSearch) -> Option<Fault> {
         .or_else(|| limit(search.limit))
 }
 
-pub(super) fn text(field: &str, text: &str) -> Option<Fault> {
+pub(in crate::admin) fn text(field: &str, text: &str) -> Option<Fault> {
     (!(1..=4096).contains(&text.len())).then(|| Fault::new(field, "must have 1 to 4096 bytes"))
 }
 
-pub(super) fn limit(limit: Option<u32>) -> Option<Fault> {
+pub(in crate::admin) fn limit(limit: Option<u32>) -> Option<Fault> {
     (!(1..=100).contains(&limit?)).then(|| Fault::new("limit", "must be 1 to 100"))
 }

@@ -3,7 +3,7 @@
 use super::Fault;
 use crate::admin::Chat;
 
-pub(super) fn check(chat: &Chat) -> Option<Fault> {
+pub(in crate::admin) fn check(chat: &Chat) -> Option<Fault> {
     chat.archive_days
         .and_then(days_fault)
         .map(|rule| Fault::new("archive_days", rule))
@@ -15,6 +15,6 @@ pub(super) fn check(chat: &Chat) -> Option<Fault> {
         .or_else(|| super::upload::check(chat.upload.as_ref()?))
 }
 
-pub(super) fn days_fault(days: u32) -> Option<&'static str> {
+pub(in crate::admin) fn days_fault(days: u32) -> Option<&'static str> {
     (!(1..=36_500).contains(&days)).then_some("must be 1 to 36500")
 }

@@ -56,7 +56,7 @@ fn without(field: &str, rule: Option<&str>) -> Result<(), Fault> {
     require(rule.is_none(), field, rule.unwrap_or_default())
 }
 
-pub(super) fn name(field: &str, name: &str) -> Result<(), Fault> {
+pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), Fault> {
     without(
         field,
         international_fault(name).or_else(|| domain_fault(name)),
@@ -64,7 +64,7 @@ pub(super) fn name(field: &str, name: &str) -> Result<(), Fault> {
 }
 
 /// `keeps_login` says that the domain may have tokens or a directory which the request does not show.
-pub(super) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
+pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
     name("name", &domain.name)?;
     let has_login = domain.passwords
         || domain.anonymous
@@ -141,7 +141,7 @@ fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
 }
 
 fn relays(relays: &[Relay]) -> Result<(), Fault> {
-    require(relays.len() <= 16, "relays", "must not be more than 16")?;
+    require(relays.len() <= 16, "relays", "must have at most 16 entries")?;
     relays.iter().enumerate().try_for_each(|(at, relay)| {
         let field = |name: &str| format!("relays[{at}].{name}");
         let is_host =
@@ -155,7 +155,7 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
         require(
             relay.kind != RelayKind::Stun || relay.login.is_none(),
             &field("login"),
-            "is for turn and turns: STUN servers ask for no password",
+            "is for turn and turns: STUN servers do not use passwords",
         )?;
         match &relay.login {
             None => Ok(()),
@@ -188,7 +188,7 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
     })
 }
 
-pub(super) fn room_service(service: &RoomService) -> Result<(), Fault> {
+pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault> {
     name("domain", &service.domain)?;
     for (field, list) in [
         ("creators", &service.creators),
@@ -199,7 +199,7 @@ pub(super) fn room_service(service: &RoomService) -> Result<(), Fault> {
         require(
             list.len() <= MAX_ROOM_LISTS,
             field,
-            "must not be more than 100",
+            "must have at most 100 entries",
         )?;
     }
     let is_known = service
@@ -231,7 +231,7 @@ pub(super) fn room_service(service: &RoomService) -> Result<(), Fault> {
     )
 }
 
-pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
+pub(in crate::admin) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
     let all = jitsi.domains();
     name("domain", &format!("endconference.{}", jitsi.domain))?;
     let mut taken: Vec<String> = JITSI_SERVICES
@@ -251,9 +251,7 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
         require(
             !taken.contains(domain),
             field,
-            format!(
-                "{domain} has another purpose in Jitsi already: each needs a domain of its own"
-            ),
+            format!("{domain} is used twice: all Jitsi domains must be different"),
         )?;
         taken.push(domain.clone());
     }
@@ -274,7 +272,7 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
         require(
             is_new,
             &field("program"),
-            "each program has one account, and each account one program",
+            "must not list a program or a user name twice",
         )?;
         without(&field("user"), account.user.as_deref().and_then(user_fault))?;
         if !(jitsi.keeps_passwords && account.password.expose().is_empty()) {
@@ -285,12 +283,12 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
     require(
         has(JitsiProgram::Jicofo) && has(JitsiProgram::Jvb),
         "accounts",
-        "must have those of jicofo and jvb",
+        "must include the accounts of jicofo and jvb",
     )?;
     require(
         jitsi.admins.len() <= 90,
         "admins",
-        "must not be more than 90",
+        "must have at most 90 entries",
     )?;
     let features = &jitsi.features;
     require(
@@ -308,7 +306,7 @@ pub(super) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
     require(
         jitsi.login != JitsiLogin::Anonymous || !features.wait_for_host,
         "features.wait_for_host",
-        "needs passwords or tokens, or no host could ever come",
+        "requires passwords or tokens, so that a host can log in",
     )?;
     if let JitsiLogin::Tokens { tokens: rules, .. } = &jitsi.login {
         tokens("login.tokens", rules)?;

@@ -8,7 +8,7 @@ const URL_BYTES: usize = 4096;
 /// The longest list of certificates.
 const CA_BYTES: usize = 32 << 10;
 
-pub(super) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {
+pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {
     let Some(url) = url.map(Secret::expose) else {
         return ca.map(|_| Fault::new("ca", "is only for PostgreSQL"));
     };

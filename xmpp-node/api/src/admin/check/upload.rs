@@ -82,7 +82,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
         ),
         (
             "bucket.access_key_id",
-            (!is_id).then_some("must be the id of a key, without blanks and line breaks"),
+            (!is_id).then_some("must be the id of a key, without spaces and line breaks"),
         ),
         (
             "bucket.secret_access_key",

@@ -3,7 +3,7 @@
 use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{ErasureScope, MAX_ERASURE_TARGETS, Request, Response, Secret};
+use xmpp_node_api::admin::{Call, ErasureScope, MAX_ERASURE_TARGETS, Request, Secret, call};
 use xmpp_web::page::{rows, when};
 
 use super::{SECTION, find};
@@ -57,12 +57,12 @@ async fn message(admin: Admin, mut form: Form) -> Page {
 async fn file(admin: Admin, mut form: Form) -> Page {
     let url = Secret::new(form.trimmed("url"));
     let is_confirmed = form.is_checked("confirmed");
-    let request = if is_confirmed {
-        Request::DeleteFile { url }
+    let found = if is_confirmed {
+        answer(&admin, &mut form, call::DeleteFile { url }).await
     } else {
-        Request::ShowFile { url }
+        answer(&admin, &mut form, call::ShowFile { url }).await
     };
-    let Some(Response::File(file)) = answer(&admin, &mut form, request).await else {
+    let Some(file) = found else {
         let field = form.field(
             Kind::Name,
             "url",
@@ -92,12 +92,12 @@ async fn file(admin: Admin, mut form: Form) -> Page {
 async fn rooms(admin: Admin, mut form: Form) -> Page {
     let creator = form.trimmed("creator");
     let is_confirmed = form.is_checked("confirmed");
-    let request = if is_confirmed {
-        Request::DestroyCreatedRooms { creator }
+    let found = if is_confirmed {
+        answer(&admin, &mut form, call::DestroyCreatedRooms { creator }).await
     } else {
-        Request::ListCreatedRooms { creator }
+        answer(&admin, &mut form, call::ListCreatedRooms { creator }).await
     };
-    let Some(Response::RoomAddresses(rooms)) = answer(&admin, &mut form, request).await else {
+    let Some(rooms) = found else {
         let field = form.field(
             Kind::Name,
             "creator",
@@ -140,12 +140,12 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
 }
 
 /// The answer to the request of a form that was sent. If it has failed, the form has the fault.
-async fn answer(admin: &Admin, form: &mut Form, request: Request) -> Option<Response> {
+async fn answer<C: Call>(admin: &Admin, form: &mut Form, request: C) -> Option<C::Response> {
     if !form.is_sent() {
         return None;
     }
     admin
-        .ask(request)
+        .request(request)
         .await
         .map_err(|error| form.fail(error))
         .ok()

@@ -18,7 +18,7 @@ pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> 
                     require(
                         is_header,
                         "secret",
-                        "must be ASCII without spaces, since it goes into a header",
+                        "must be ASCII without spaces, because it is sent in an HTTP header",
                     )
                 });
             ("hook", &it.ca, checked)
@@ -64,7 +64,7 @@ fn ldap(ldap: &Ldap) -> Result<(), Fault> {
     require(
         ldap.bind_dn.is_some() == ldap.bind_password.is_some(),
         "bind_password",
-        "and bind_dn need each other",
+        "must be set together with bind_dn",
     )?;
     without(
         "bind_password",
@@ -105,7 +105,7 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
     require(
         is_named,
         "audiences",
-        "must name the audience of this service, or the tokens of any other would do",
+        "must name the audience of this service; otherwise tokens for other services would be accepted",
     )?;
     for (field, list) in [
         ("audiences", &oidc.audiences),
@@ -115,7 +115,7 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
         require(
             list.len() <= MAX_ROOM_LISTS,
             field,
-            "must not be more than 100",
+            "must have at most 100 entries",
         )?;
         list.iter().try_for_each(|it| text(field, it))?;
     }

@@ -1,0 +1,551 @@
+//! The declaration of each admin request. Each is a variant of [`Request`], and a struct that implements [`Call`].
+//!
+//! A declaration has the name, the fields, the response type and all of these properties, whose expressions can use the fields:
+//!
+//! | Property | Meaning |
+//! |---|---|
+//! | `role` | the [`RequiredRole`] of the caller |
+//! | `writes` | whether the request changes the node or the cluster |
+//! | `runs` | where and when it [`Runs`] |
+//! | `check` | the validations; the first error is reported |
+//! | `object`, `change` | the texts for the audit log, if any |
+//!
+//! Length: one table of all requests.
+
+use std::collections::BTreeSet;
+
+use super::RequiredRole::{Admin, Backup, Reader};
+use super::check::{abuse, chat, domains, *};
+use super::*;
+use crate::address::HostPort;
+use crate::config::{Fault, cluster_id_fault, name_fault};
+
+declare::requests! {
+    /// Returns the status of the node and its cluster.
+    "status" Status {} -> Box<NodeStatus>,
+        role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
+    /// Makes a cluster of this one empty node.
+    "initialize" Initialize {
+        /// Id of the new cluster; see `cluster.id` of the configuration.
+        cluster_id: String,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [field("cluster_id", cluster_id_fault(cluster_id))],
+        object: [cluster_id], change: [];
+    /// Joins this empty node to an existing cluster. Returns when the node is a voter.
+    "join" Join {
+        /// Peer address of a member. On the command line, the port defaults to 7222.
+        address: HostPort,
+        /// Up to 4096 bridges that must exist in the cluster with these secrets. Otherwise the join fails.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        bridges: Vec<KnownBridge>,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [known_fault(bridges)], object: [address], change: [];
+    /// Connects to other members after all addresses have changed. Returns when all given addresses are reached.
+    "reach" Reach {
+        /// Their peer addresses, at least one and at most 32.
+        addresses: Vec<HostPort>,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [count("addresses", addresses.len(), 1..=MAX_ADDRESSES)],
+        object: [], change: [];
+    /// Compares the logs of the reachable members after the quorum was lost.
+    "survivors" Survivors {} -> super::Survivors,
+        role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
+    /// Makes this node the only member after a permanent loss of quorum. Other members lose any data that this node
+    /// lacks, and rejoin as new members. Returns before the node is ready. Fails if there is a leader.
+    "recover" Recover {} -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Adds a member that receives the log but does not vote. Returns when it has caught up.
+    "add_learner" AddLearner {
+        /// Identity of the new member.
+        id: NodeId,
+        /// Its name; an unreachable member of the same name is replaced.
+        name: String,
+        /// Its peer address.
+        peer: HostPort,
+    } -> Done,
+        role: Admin, writes: true, runs: OnLeader, check: [field("name", name_fault(name))], object: [name],
+        change: [];
+    /// Makes exactly these members the voters, in one joint change.
+    "change_voters" ChangeVoters {
+        /// The voters: at least one, each a member that has caught up. An even number is allowed but gains nothing.
+        ids: BTreeSet<NodeId>,
+    } -> Done,
+        role: Admin, writes: true, runs: OnLeader, check: [count("ids", ids.len(), 1..=MAX_VOTERS)], object: [],
+        change: [audit::list(ids)];
+    /// Takes a member out permanently; its identity will not be accepted again.
+    "remove_member" RemoveMember {
+        /// The member to remove.
+        member: Member,
+    } -> Done,
+        role: Admin, writes: true, runs: OnLeader, check: [], object: [audit::member(member)], change: [];
+    /// Transfers leadership. Returns when the new leader has taken over.
+    "transfer_leader" TransferLeader {
+        /// The next leader; by default the voter with the longest log.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        to: Option<Member>,
+    } -> Done,
+        role: Admin, writes: true, runs: OnLeader, check: [], object: [audit::member(to.as_ref()?)], change: [];
+    /// Raises the level of the cluster, after which no member can go back to a release that does not support it.
+    /// It also succeeds if the cluster has this level already.
+    "raise_level" RaiseLevel {
+        /// The new level: any that all members support.
+        to: u16,
+    } -> Done,
+        role: Admin, writes: true, runs: OnLeader, check: [], object: [], change: [format!("to={to}")];
+    /// Asks whether a member may be stopped now without losing the quorum.
+    "may_restart" MayRestart {
+        /// Name of the member.
+        name: String,
+    } -> Decision,
+        role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
+    /// Starts or stops draining. A draining node rejects new streams and redirects existing streams.
+    "drain" Drain {
+        /// Begin (`true`) or end (`false`).
+        on: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [format!("on={on}")];
+    /// Adds a bridge and returns it with its secret.
+    "put_bridge" PutBridge {
+        /// Name of the bridge, the first label of its address.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// Its secret; by default the node generates one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        secret: Option<Secret>,
+    } -> Bridge,
+        role: Admin, writes: true, runs: Locally,
+        check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
+        change: [];
+    /// Adds a second secret to a bridge and returns the new secret.
+    "rotate_bridge" RotateBridge {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// The new secret; by default the node generates one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        secret: Option<Secret>,
+    } -> Bridge,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
+        change: [];
+    /// Ends the use of a bridge's older secret.
+    "retire_secret" RetireSecret {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// The generation of the secret to retire, which must be the older of the two.
+        generation: u64,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), generation_fault(*generation)],
+        object: [name], change: [];
+    /// Replaces the limits of one bridge.
+    "limit_bridge" LimitBridge {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// The new limits. An omitted limit defaults to the cluster's limit.
+        #[serde(default)]
+        limits: BridgeLimits,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), limits_fault(limits)], object: [name],
+        change: [];
+    /// Allows several connections to serve a bridge at once, or only one. When sharing
+    /// ends, all connections but the oldest are closed.
+    "share_bridge" ShareBridge {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// Whether it is shared.
+        shared: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
+    /// Removes a bridge, closes its streams, and returns errors for its queued stanzas.
+    "remove_bridge" RemoveBridge {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
+    /// Lists the bridges and, if asked for, their secrets.
+    "list_bridges" ListBridges {
+        /// Whether to include the secrets.
+        #[serde(default)]
+        reveal: bool,
+    } -> Vec<Bridge>,
+        role: if *reveal { Admin } else { Reader }, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the password.
+    "put_user" PutUser {
+        /// Name of the user: the whole address, or in the first domain the part before `@`.
+        name: String,
+        /// The password.
+        password: Secret,
+        /// Whether to replace the password of an existing user. Without it, an existing user is an error.
+        #[serde(default)]
+        replace: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("password", secret_fault(password))],
+        object: [name], change: [replace.then_some("password")?];
+    /// Removes a user, closes the user's streams, and returns errors for the queued stanzas.
+    "remove_user" RemoveUser {
+        /// Name of the user.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Lists the users.
+    "list_users" ListUsers {} -> Vec<User>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Searches for users.
+    "find_users" FindUsers(body: Search) -> UserPage,
+        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [];
+    /// Shows a user, with its state and its devices.
+    "show_user" ShowUser {
+        /// Name of the user.
+        name: String,
+    } -> Box<UserDetails>,
+        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Changes the display name and the shared groups of a user atomically.
+    "set_user" SetUser {
+        /// Name of the user.
+        name: String,
+        /// The name shown to members of the user's groups. An empty string removes it. Unchanged if omitted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        display_name: Option<String>,
+        /// All groups of the user, at most 16. Unchanged if omitted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        groups: Option<Vec<String>>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name],
+        change: [audit::user(display_name.as_deref(), groups.as_deref())];
+    /// Ends the sessions of a user and rejects new logins. The user's data is kept.
+    "disable_user" DisableUser {
+        /// Name of the user.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Lets a disabled user log in again.
+    "enable_user" EnableUser {
+        /// Name of the user.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Ends one session of a user. Its client may log in again. It also succeeds if there is no such session.
+    "end_session" EndSession {
+        /// Name of the user.
+        name: String,
+        /// The resource of the session.
+        resource: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), resource_fault(resource)],
+        object: [format!("{name}/{resource}")], change: [];
+    /// Enables the default room service or changes its permissions. Changing its domain destroys its rooms.
+    "serve_rooms" ServeRooms {
+        /// The domain of the rooms; by default `conference.` and the XMPP domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+        /// The addresses that may create rooms, at most 100; by default everybody may.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        creators: Vec<String>,
+        /// The addresses that own all rooms, at most 100.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        owners: Vec<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [service_fault(domain.as_deref(), creators, owners)],
+        object: [domain.as_ref()?], change: [];
+    /// Destroys all chat rooms and disables the room service.
+    "stop_rooms" StopRooms {} -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Lists the chat rooms.
+    "list_rooms" ListRooms {} -> Rooms,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Searches for chat rooms.
+    "find_rooms" FindRooms(body: Search) -> RoomPage,
+        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [];
+    /// Shows a chat room, with those who are in it.
+    "show_room" ShowRoom {
+        /// Name of the room: the whole address, or in the default service the part before `@`.
+        name: String,
+    } -> RoomDetails,
+        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Creates a persistent chat room. An existing room is an error.
+    "create_room" CreateRoom {
+        /// Name of the room.
+        name: String,
+        /// The settings that differ from the defaults.
+        #[serde(default)]
+        settings: RoomSettings,
+        /// Its owners, admins, members and outcasts.
+        #[serde(default)]
+        affiliations: Affiliations,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
+        object: [name], change: [audit::room(settings, affiliations)];
+    /// Changes a chat room, wholly or not at all.
+    "set_room" SetRoom {
+        /// Name of the room.
+        name: String,
+        /// The settings that change.
+        #[serde(default)]
+        settings: RoomSettings,
+        /// The affiliations that change.
+        #[serde(default)]
+        affiliations: Affiliations,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
+        object: [name], change: [audit::room(settings, affiliations)];
+    /// Destroys a chat room.
+    "destroy_room" DestroyRoom {
+        /// Name of the room.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [];
+    /// Shows the limits of queues and the budgets of modules.
+    "show_limits" ShowLimits {} -> ClusterLimits,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Changes them, wholly or not at all.
+    "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
+        role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
+        change: [serde_json::to_string(body).ok()?];
+    /// Shows the contact addresses of the service.
+    "show_contacts" ShowContacts {} -> Contacts,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Replaces the contact addresses of the purposes that it names.
+    "set_contacts" SetContacts {
+        /// An empty list removes the addresses of a purpose.
+        addresses: Contacts,
+    } -> Contacts,
+        role: Admin, writes: true, runs: Locally,
+        check: [addresses.iter().find_map(|(key, uris)| field(&format!("addresses.{key}"), uris_fault(uris)))],
+        object: [], change: [];
+    /// Adds a user domain or replaces its settings. Identical settings cause no change.
+    "put_domain" PutDomain {
+        /// The domain.
+        domain: Box<Domain>,
+        /// The settings that keep their current values instead of those in `domain`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        keep: Vec<DomainPart>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::domain(domain, keeps_login(keep)).err()],
+        object: [domain.name], change: [audit::domain(domain, keep)];
+    /// Removes a domain and ends its sessions. The first domain is instead reset to the configuration files.
+    "remove_domain" RemoveDomain {
+        /// The domain.
+        name: String,
+        /// Whether to remove the domain's users and their data. If false, the domain must have no users.
+        #[serde(default)]
+        users: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name],
+        change: [users.then_some("with its users")?];
+    /// Lists the domains of users.
+    "list_domains" ListDomains {} -> Vec<DomainStatus>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Adds a room service, or replaces its rules. Existing rooms keep their settings.
+    "put_room_service" PutRoomService(body: Box<RoomService>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::room_service(body).err()], object: [body.domain],
+        change: [];
+    /// Ends a room service and all its rooms.
+    "remove_room_service" RemoveRoomService {
+        /// Its domain.
+        domain: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::name("domain", domain).err()], object: [domain],
+        change: [];
+    /// Creates or updates the domains, room services and users for Jitsi Meet.
+    "set_jitsi" SetJitsi(body: Box<Jitsi>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::jitsi(body).err()], object: [body.domain],
+        change: [audit::login(&body.login)?];
+    /// Ends all conferences and removes the objects created by `set_jitsi`, except domains with other users. It also
+    /// succeeds if Jitsi is not set up.
+    "remove_jitsi" RemoveJitsi {} -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows Jitsi's conferences and videobridges.
+    "show_jitsi" ShowJitsi {} -> Box<JitsiDetails>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Replaces the chat settings, and enables the store if a service requires it. Stored data is kept.
+    "set_chat" SetChat(body: Box<Chat>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [chat::check(body)], object: [], change: [];
+    /// Shows the services for chat, without secrets.
+    "show_chat" ShowChat {} -> Box<Chat>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows the settings of uploads without secrets, also while uploads are disabled.
+    "show_upload" ShowUpload {} -> Box<UploadState>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows how much the cluster stores.
+    "show_storage" ShowStorage {} -> Box<Storage>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Reports the usage of the backup volume, so that members can warn before it is full.
+    "report_backup_volume" ReportBackupVolume {
+        /// Size in bytes of the retained backups plus the next backup.
+        needed_bytes: u64,
+        /// The bytes that the cluster's backups take now, plus the free space.
+        available_bytes: u64,
+    } -> Done,
+        role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Moves the store to a database without downtime, or creates it there. Returns when the database is checked; the
+    /// status shows the progress. Naming the current database cancels a move and updates its password and CA.
+    "move_store" MoveStore {
+        /// The connection URL of PostgreSQL, as for libpq; without it, SQLite on each node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        postgresql: Option<Secret>,
+        /// The CA certificates of the PostgreSQL server, in PEM format.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ca: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [store::check(postgresql.as_ref(), ca.as_deref())],
+        object: [], change: [];
+    /// Resumes a store that has a gap, accepting the loss of the records that no reachable member has.
+    "accept_store_gap" AcceptStoreGap {} -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Takes the targets out of service at once, and erases their data after a grace period. It also succeeds for a target
+    /// that does not exist. Repeating it can only lengthen a grace period, unless that is 0.
+    "schedule_erasure" ScheduleErasure {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+        /// The grace period, at most ten years. With 0, the data is erased at once.
+        grace_seconds: u64,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [grace_fault(*grace_seconds), targets_fault(targets)],
+        object: [audit::list(targets)], change: [];
+    /// Puts targets back into service with all their data. It also succeeds for one whose erasure is not pending.
+    "cancel_erasure" CancelErasure {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
+        change: [];
+    /// Erases pending targets immediately, including the users of a domain. Other targets are ignored.
+    "erase_now" EraseNow {
+        /// At most 1000.
+        targets: Vec<ErasureTarget>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
+        change: [];
+    /// Lists the pending erasures.
+    "list_erasures" ListErasures {} -> Vec<PendingErasure>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Measures how much data an erasure would remove, and changes nothing.
+    "measure_erasure" MeasureErasure(body: ErasureScope) -> ErasureSize,
+        role: Reader, writes: false, runs: CaughtUp, check: [targets_fault(&body.targets), rooms_fault(&body.rooms)],
+        object: [], change: [];
+    /// Locks all devices of a user out in one step: ends their sessions and push registrations, and replaces the password or
+    /// disables the user.
+    "lock_out_user" LockOutUser {
+        /// Name of the user.
+        name: String,
+        /// The new password. Without one the user is disabled, which is the only choice in a domain with a directory.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        password: Option<Secret>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [address(name), field("password", password.as_ref().and_then(secret_fault))], object: [name],
+        change: [];
+    /// Shows who uses most of the CPU time and of each budget.
+    "top_consumers" TopConsumers {
+        /// The maximum number for each resource, 1 to 100; by default 5.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<u32>,
+    } -> Vec<super::TopConsumers>,
+        role: Reader, writes: false, runs: CaughtUp, check: [abuse::limit(*limit)], object: [], change: [];
+    /// Searches the messages of a user or a room.
+    "find_messages" FindMessages(body: Box<MessageSearch>) -> MessagePage,
+        role: Admin, writes: false, runs: CaughtUp, check: [abuse::search(body)], object: [body.owner], change: [];
+    /// Deletes one message from the archive of a user, or from the archive and the history of a room.
+    "delete_message" DeleteMessage {
+        /// The address of the user or the room.
+        owner: String,
+        /// The id of the message there.
+        id: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [];
+    /// Shows an uploaded file.
+    "show_file" ShowFile {
+        /// Its URL.
+        url: Secret,
+    } -> UploadedFile,
+        role: Admin, writes: false, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
+    /// Deletes an uploaded file, in the store or in the bucket.
+    "delete_file" DeleteFile {
+        /// Its URL.
+        url: Secret,
+    } -> UploadedFile,
+        role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
+    /// Deletes the messages that wait for a user, and sends errors to their senders.
+    "delete_offline_messages" DeleteOfflineMessages {
+        /// Name of the user.
+        name: String,
+        /// Only those from this bare address or domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        from: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Lists the rooms of one creator.
+    "list_created_rooms" ListCreatedRooms {
+        /// The creator, as `top_consumers` names it.
+        creator: String,
+    } -> Vec<String>,
+        role: Reader, writes: false, runs: CaughtUp, check: [abuse::text("creator", creator)], object: [creator],
+        change: [];
+    /// Destroys all rooms of one creator.
+    "destroy_created_rooms" DestroyCreatedRooms {
+        /// The creator, as `top_consumers` names it.
+        creator: String,
+    } -> Vec<String>,
+        role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("creator", creator)], object: [creator],
+        change: [];
+    /// Imports users and rooms from another server.
+    "import" Import(body: Box<transfer::Import>) -> Box<Imported>,
+        role: Admin, writes: true, runs: CaughtUp, check: [],
+        object: [format!("{} to {}", body.records.first()?.owner, body.records.last()?.owner)],
+        change: [format!("records={} dry_run={}", body.records.len(), body.dry_run)];
+    /// Returns one page of the data of a user or room, including password keys.
+    "export" Export {
+        /// The bare address of the user or the room.
+        owner: String,
+        /// The value of `next` in the page before.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> Box<Exported>,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [owner], change: [];
+    /// Tests the user directory of a domain from this node.
+    "try_directory" TryDirectory(body: Box<super::TryDirectory>) -> Box<DirectoryReport>,
+        role: Admin, writes: false, runs: CaughtUp,
+        check: [domains::name("domain", &body.domain).err(), directory_fault(body.directory.as_ref())],
+        object: [body.domain], change: [];
+    /// Creates an invitation with which additional hosts can join.
+    "invite" Invite(body: Box<super::Invite>) -> Box<Invitation>,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Reads settings with their secrets, so that the caller can change a part of them.
+    "reveal_settings" RevealSettings {
+        /// The domain whose settings are included; by default none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    } -> Box<Settings>,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [domain.as_ref()?], change: [];
+    /// Adds or changes an account of the web pages on all members, and ends its sessions.
+    "put_web_account" PutWebAccount {
+        /// Its name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
+        name: String,
+        /// The password, 8 to 1024 bytes. Defaults to the account's current password on this node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        password: Option<Secret>,
+        /// The role. Defaults to the account's current role on this node, or `read-only`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        role: Option<WebRole>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
+    /// Removes an account of the web pages from all members and their files. It also succeeds for an unknown name.
+    "remove_web_account" RemoveWebAccount {
+        /// Its name.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
+    /// Lists the accounts of the web pages.
+    "list_web_accounts" ListWebAccounts {} -> Vec<WebAccount>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Reloads certificates and keys. The response lists changed or overridden configuration keys, or is `{}`.
+    "reload" Reload {} -> Reloaded,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+}
