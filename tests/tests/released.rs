@@ -1,11 +1,12 @@
 //! What users have from a released version keeps working: stored data, configuration, JSON output, command lines, log filters.
 //!
-//! The tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
+//! Except for `libraries`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
 //! `data/README.md` describes the files.
 
 mod backup;
 mod commands;
 mod files;
+mod libraries;
 mod mixed;
 mod node;
 mod occupant;
