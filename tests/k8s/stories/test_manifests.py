@@ -147,7 +147,7 @@ def test_a_resource_that_no_operator_serves_says_so(bed, operator):
         shown = bed.kubectl("get", "xmc", "refused", "--namespace", "default", "--no-headers", "-o", "wide")
         assert shown.split()[2] == "Unknown"
         assert "NotServed" in shown and "watchNamespaces" in shown
-        with pytest.raises(ValueError, match="No operator has observed it yet"):
+        with pytest.raises(ValueError, match="No operator has processed this cluster yet"):
             run(f"{os.environ['XMPP_BIN']}/kubectl-xmpp", "status", "refused", "--namespace", "default")
     finally:
         bed.kubectl("delete", "xmc", "refused", "--namespace", "default")
