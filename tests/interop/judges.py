@@ -84,8 +84,8 @@ JUDGES = {
 
 HEAD = """# Third-party software
 
-Written by `make interop`, which attaches all of this to three real nodes; each test passed in the run that wrote the page.
-The failures of Smack that are expected, each with its reason, are in
+Written by `make interop`, which tests this software against three nodes; each test passed in the run that wrote the page.
+The expected failures of Smack's tests and their reasons are listed in
 [tests/interop/smack/expected.txt](../../tests/interop/smack/expected.txt).
 
 | Software | Version | Language | What it does here | Tests |

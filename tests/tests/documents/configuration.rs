@@ -173,14 +173,14 @@ fn page() -> Result<String> {
     let example = blocks(&header, "toml").concat();
     let mut page = format!(
         "<!-- Generated from xmpp-node/api/src/config by `make fix`. -->\n# Configuration of a node\n\n\
-         `xmpp-node --config FILE` reads one TOML file; `--check` only checks it and everything it names. Unknown keys, values\n\
-         out of bounds and certificates that do not fit are refused at start, each with file, key and reason. The smallest file:\n\n\
+         `xmpp-node --config FILE` reads one TOML file; `--check` validates it and the files it refers to, then exits. Unknown keys, values\n\
+         out of range and invalid certificates are rejected at startup; each error gives the file, key and reason. A minimal file:\n\n\
          ```toml\n{example}```\n\n\
          Relative paths are relative to the directory of the file. Durations are strings such as `\"150ms\"`, `\"30s\"`, `\"10m\"`; sizes\n\
-         are bytes. No key holds a secret: keys are named by their files, and the secrets of bridges are in the replicated state.\n\
-         Use the same limits and timing on all nodes of a cluster: each node applies its own, except that `timing.detach_timeout` is the leader's.\n\
+         are bytes. The file contains no secrets: private keys are in separate files, and the secrets of bridges are in the replicated state.\n\
+         Use the same limits and timing on all nodes of a cluster: each node applies its own, except that `timing.detach_timeout` comes from the leader.\n\
          Three limits are different: `session_queue_stanzas`, `session_queue_bytes` and `state_bytes` are part of the replicated state\n\
-         from `initialize` on. To change them in the file has no effect then; a node that has other ones says so when it starts.\n"
+         after `initialize`. Later changes in the file have no effect; a node reports differing values at startup.\n"
     );
     for (section, _, _) in SECTIONS {
         let header = match section {
@@ -190,7 +190,7 @@ fn page() -> Result<String> {
         };
         write!(
             page,
-            "\n## `{header}`\n\n| Key | Default | Bounds | Is |\n|---|---|---|---|\n"
+            "\n## `{header}`\n\n| Key | Default | Allowed values | Description |\n|---|---|---|---|\n"
         )?;
         for field in fields(section)? {
             let default = match field.default.as_str() {

@@ -65,9 +65,9 @@ const PAGE: &str = "# Supported XEPs
 
 <!-- Generated from the list of modules by `make fix`. -->
 
-The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list for programs (XEP-0453). A module
-offers its XEPs from the given [level](../how-to/upgrade.md#cluster-levels) of the cluster on; a new cluster has the highest.
-[Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and [rooms](../how-to/rooms.md) name the differences from the standards. Extensions that
+The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list in machine-readable form (XEP-0453). A module
+offers its XEPs once the cluster has reached the listed [level](../how-to/upgrade.md#cluster-levels); a new cluster starts at the highest level.
+[Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and [rooms](../how-to/rooms.md) describe the differences from the standards. Extensions that
 need nothing from a server, such as receipts, chat states and Jingle, pass through unchanged.
 
 | Standard | Name | Module | Level |

@@ -24,7 +24,7 @@ pub struct Token {
     /// File with a set of keys (JWKS, RFC 7517). Default none. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks: Option<PathBuf>,
-    /// URL of such a set. Default none.
+    /// URL of a key set (JWKS). Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks_url: Option<String>,
     /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default none.
@@ -58,9 +58,9 @@ pub struct Relay {
     /// `stun`, `turn`, or `turns` for TURN inside TLS. No default.
     #[serde(rename = "type")]
     pub kind: RelayKind,
-    /// Its DNS name or IP address. No default.
+    /// DNS name or IP address of the relay. No default.
     pub host: String,
-    /// Its port. Default 3478, and 5349 for `turns`.
+    /// Port of the relay. Default 3478, and 5349 for `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// `udp` or `tcp`. Default `udp`, and `tcp` for `turns`.

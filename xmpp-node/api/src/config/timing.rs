@@ -69,7 +69,7 @@ pub struct Timing {
 pub struct ClientTiming {
     /// How long a client may be silent before it gets a ping.
     pub idle: Duration,
-    /// How long a client may be silent before TCP asks whether its host is there.
+    /// How long a client may be idle before the node sends TCP keepalive probes.
     pub keepalive: Duration,
     /// How long the session of a client waits to be resumed, if the client asks for no time.
     pub detach: Duration,
