@@ -179,7 +179,7 @@ pub struct Bridge {
     pub name: String,
     /// The domain that it is under.
     pub domain: String,
-    /// Its secrets, one or two, the newest last. In the answer to `put_bridge` and `rotate_bridge`: the new one.
+    /// The bridge's secrets, one or two, the newest last. In the answer to `put_bridge` and `rotate_bridge`: the new one.
     pub secrets: Vec<BridgeSecret>,
     /// Limits that apply to this bridge alone.
     #[serde(default, skip_serializing_if = "BridgeLimits::is_empty")]
@@ -235,7 +235,7 @@ pub struct KnownBridge {
     /// Name of the bridge.
     #[serde(deserialize_with = "dns_name::deserialize")]
     pub name: String,
-    /// Its secret.
+    /// The bridge's secret.
     pub secret: Secret,
 }
 

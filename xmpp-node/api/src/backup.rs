@@ -51,9 +51,9 @@ pub struct Contents {
 /// The CA that `xmpp init` has made for clients and bridges.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DomainCa {
-    /// Its certificate in PEM.
+    /// The CA's certificate in PEM.
     pub certificate: String,
-    /// Its private key in PEM.
+    /// The CA's private key in PEM.
     pub key: Secret,
 }
 

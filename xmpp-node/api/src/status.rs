@@ -106,7 +106,7 @@ pub struct NodeStatus {
     pub address: HostPort,
     /// Id of its cluster, which never changes; none before `initialize` or `join`.
     pub cluster_id: Option<String>,
-    /// Its present role.
+    /// The node's current role.
     pub role: NodeRole,
     /// Raft term.
     pub term: u64,
@@ -279,7 +279,7 @@ pub const OUTDATED: &str = "its state is older than what it had confirmed to the
 pub struct BridgeStatus {
     /// Name of the bridge.
     pub name: String,
-    /// Its address: `<name>.<domain>`.
+    /// The bridge's address: `<name>.<domain>`.
     pub jid: String,
     /// The node that serves the bridge's oldest stream; absent if there is no stream.
     pub attached: Option<Attachment>,

@@ -41,13 +41,13 @@ pub struct MessagePage {
 /// One message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessageSummary {
-    /// Its id. The archives of sender and recipient have different ids for one message.
+    /// The message's id. The archives of sender and recipient have different ids for one message.
     pub id: String,
     /// When it was accepted.
     pub time: Timestamp,
-    /// Its sender; in a room, the address of the room with the nick.
+    /// The message's sender; in a room, the address of the room with the nick.
     pub from: String,
-    /// Its recipient, unless it was sent to a whole room.
+    /// The message's recipient, unless it was sent to a whole room.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
     /// The first 500 characters of its body, or else of its subject.
@@ -59,9 +59,9 @@ pub struct MessageSummary {
 pub struct UploadedFile {
     /// The address of the user who has uploaded it.
     pub owner: String,
-    /// Its name.
+    /// The file's name.
     pub name: String,
-    /// Its size.
+    /// The file's size.
     pub bytes: u64,
     /// Whether its content is in the bucket, and not in the store.
     pub in_bucket: bool,

@@ -58,9 +58,9 @@ declare::requests! {
     "add_learner" AddLearner {
         /// Identity of the new member.
         id: NodeId,
-        /// Its name; an unreachable member of the same name is replaced.
+        /// The node's name; an unreachable member of the same name is replaced.
         name: String,
-        /// Its peer address.
+        /// The node's peer address.
         peer: HostPort,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [field("name", name_fault(name))], object: [name],
@@ -109,7 +109,7 @@ declare::requests! {
         /// Name of the bridge, the first label of its address.
         #[serde(deserialize_with = "dns_name::deserialize")]
         name: String,
-        /// Its secret; by default the node generates one.
+        /// The bridge's secret; by default the node generates one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         secret: Option<Secret>,
     } -> Bridge,
@@ -273,7 +273,7 @@ declare::requests! {
         /// The settings that differ from the defaults.
         #[serde(default)]
         settings: RoomSettings,
-        /// Its owners, admins, members and outcasts.
+        /// The room's owners, admins, members and outcasts.
         #[serde(default)]
         affiliations: Affiliations,
     } -> Done,
@@ -347,7 +347,7 @@ declare::requests! {
         change: [];
     /// Ends a room service and all its rooms.
     "remove_room_service" RemoveRoomService {
-        /// Its domain.
+        /// The room service's domain.
         domain: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::name("domain", domain).err()], object: [domain],
@@ -462,13 +462,13 @@ declare::requests! {
         check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [];
     /// Shows an uploaded file.
     "show_file" ShowFile {
-        /// Its URL.
+        /// The file's URL.
         url: Secret,
     } -> UploadedFile,
         role: Admin, writes: false, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
     /// Deletes an uploaded file, in the store or in the bucket.
     "delete_file" DeleteFile {
-        /// Its URL.
+        /// The file's URL.
         url: Secret,
     } -> UploadedFile,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
@@ -526,7 +526,7 @@ declare::requests! {
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [domain.as_ref()?], change: [];
     /// Adds or changes an account of the web pages on all members, and ends its sessions.
     "put_web_account" PutWebAccount {
-        /// Its name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
+        /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
         name: String,
         /// The password, 8 to 1024 bytes. Defaults to the account's current password on this node.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -538,7 +538,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
     /// Removes an account of the web pages from all members and their files. It also succeeds for an unknown name.
     "remove_web_account" RemoveWebAccount {
-        /// Its name.
+        /// The account's name.
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];

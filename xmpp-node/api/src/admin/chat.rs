@@ -106,7 +106,7 @@ pub struct UploadBucket {
     pub endpoint: String,
     /// The name of the bucket.
     pub name: String,
-    /// Its region. Default `us-east-1`.
+    /// The bucket's region. Default `us-east-1`.
     #[serde(default)]
     pub region: Option<String>,
     /// The folder in the bucket, such as `chat/files`. By default there is none. Needs level 6.

@@ -19,7 +19,7 @@ pub enum Directory {
 }
 
 impl Directory {
-    /// Its kind and its place, for people.
+    /// The directory's type and location, in human-readable form.
     #[must_use]
     pub fn described(&self) -> String {
         match self {
@@ -45,7 +45,7 @@ pub struct Ldap {
     /// The account that searches; by default searches are anonymous.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_dn: Option<String>,
-    /// Its password.
+    /// The bind account's password.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_password: Option<Secret>,
     /// The base DN for user searches.
@@ -117,7 +117,7 @@ pub enum LdapTls {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Oidc {
-    /// Its URL, exactly as in the claim `iss`.
+    /// The provider's URL, exactly as in the claim `iss`.
     pub issuer: String,
     /// The accepted values of `aud`, at least one.
     pub audiences: Vec<String>,
@@ -157,7 +157,7 @@ impl Default for Oidc {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
-    /// Its URL.
+    /// The hook's URL.
     pub url: String,
     /// The bearer token sent with each request.
     pub secret: Secret,
@@ -170,7 +170,7 @@ pub struct Hook {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DirectoryStatus {
-    /// Its kind and its place, for people.
+    /// The directory's type and location, in human-readable form.
     pub place: String,
     /// The error of the node's last request to the directory.
     #[serde(skip_serializing_if = "Option::is_none")]

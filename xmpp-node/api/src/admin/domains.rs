@@ -12,7 +12,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
-    /// Its name, such as `other.example.test`.
+    /// The domain's name, such as `other.example.test`.
     pub name: String,
     /// Whether its users may log in with their passwords or certificates.
     pub passwords: bool,
@@ -92,7 +92,7 @@ pub enum TokenKeys {
 pub struct Certificate {
     /// The certificate in PEM, followed by intermediates if there are any.
     pub chain: String,
-    /// Its private key in PEM.
+    /// The certificate's private key in PEM.
     pub key: Secret,
 }
 
@@ -103,9 +103,9 @@ pub struct Relay {
     /// `stun`, `turn` or `turns`.
     #[serde(rename = "type")]
     pub kind: RelayKind,
-    /// Its DNS name or IP address.
+    /// The relay's DNS name or IP address.
     pub host: String,
-    /// Its port.
+    /// The relay's port.
     pub port: u16,
     /// `udp` or `tcp`.
     pub transport: Transport,
@@ -138,7 +138,7 @@ pub enum RelayLogin {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DomainStatus {
-    /// Its name.
+    /// The domain's name.
     pub name: String,
     /// Whether it is the first domain, `xmpp.domain`.
     pub first: bool,
@@ -157,7 +157,7 @@ pub struct DomainStatus {
     /// Why the answering node could not get these keys from their URL, the last time that it tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys_fault: Option<String>,
-    /// Its directory.
+    /// The domain's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectoryStatus>,
     /// The number of imported users without keys for SCRAM-SHA-256. While there are any, the domain does not offer it.

@@ -107,7 +107,7 @@ pub struct JitsiAccount {
     /// The localpart of its address; by default [`JitsiProgram::user`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// Its password.
+    /// The account's password.
     pub password: Secret,
 }
 
@@ -247,7 +247,7 @@ pub struct JitsiStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Videobridge {
-    /// Its nick in the room where it announces itself.
+    /// The videobridge's nick in the room where it announces itself.
     pub name: String,
     /// The address of that room.
     pub brewery: String,
@@ -276,7 +276,7 @@ pub struct JitsiDetails {
 pub struct Conference {
     /// The address of its room.
     pub jid: String,
-    /// Its name as in the URL: `room`, or `tenant/room`.
+    /// The conference's name as in the URL: `room`, or `tenant/room`.
     pub name: String,
     /// The id by which jicofo and the videobridges know it.
     pub meeting_id: String,

@@ -30,7 +30,7 @@ pub struct Rooms {
 /// A chat room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Room {
-    /// Its name: the part of the address before `@`, or outside the default service the whole address.
+    /// The room's name: the part of the address before `@`, or outside the default service the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
@@ -61,7 +61,7 @@ pub struct Room {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomSettings {
-    /// Its name for people.
+    /// The room's display name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// What it is for.
@@ -143,7 +143,7 @@ pub type Affiliations = BTreeMap<String, AffiliationName>;
 pub struct RoomDetails {
     /// The room.
     pub room: Room,
-    /// Its settings, without the password. Older versions leave them out.
+    /// The room's settings, without the password. Older versions leave them out.
     #[serde(default)]
     pub settings: RoomSettings,
     /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.

@@ -44,7 +44,7 @@ fn is_zero(number: &u64) -> bool {
 /// A member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Survivor {
-    /// Its name.
+    /// The node's name.
     pub name: String,
     /// The end of its log; absent if it does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]

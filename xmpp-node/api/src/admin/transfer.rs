@@ -109,13 +109,13 @@ pub enum RecordData {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserData {
-    /// Its keys for SCRAM-SHA-1.
+    /// The user's keys for SCRAM-SHA-1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scram_sha_1: Option<ScramKeys>,
-    /// Its keys for SCRAM-SHA-256.
+    /// The user's keys for SCRAM-SHA-256.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scram_sha_256: Option<ScramKeys>,
-    /// Its password, if there are no keys. The node takes about 10 ms to derive them.
+    /// The user's password, if there are no keys. The node takes about 10 ms to derive them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
     /// Whether it may not log in.
@@ -148,11 +148,11 @@ pub struct ScramKeys {
 pub struct RoomData {
     /// The settings that differ from the defaults of its service.
     pub settings: RoomSettings,
-    /// Its owners, admins, members and outcasts.
+    /// The room's owners, admins, members and outcasts.
     pub affiliations: Affiliations,
     /// The reserved nicks, by the bare addresses that have them.
     pub nicks: BTreeMap<String, String>,
-    /// Its subject.
+    /// The room's subject.
     pub subject: String,
     /// The nickname of the occupant who set the subject, if known.
     pub subject_by: String,
@@ -166,7 +166,7 @@ pub struct RoomData {
     reason = "they are the states of RFC 6121"
 )]
 pub struct Contact {
-    /// Its bare address.
+    /// The contact's bare address.
     pub jid: String,
     /// The name that the user has given it.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -192,7 +192,7 @@ pub struct Contact {
     /// Whether this is only a subscription request, without a roster item.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unlisted: bool,
-    /// Its request, a `<presence/>` in `jabber:client`, if that is known.
+    /// The contact's request, a `<presence/>` in `jabber:client`, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
 }
@@ -201,7 +201,7 @@ pub struct Contact {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PepNode {
-    /// Its name.
+    /// The PEP node's name.
     pub name: String,
     /// The values of the fields of its configuration, such as `pubsub#access_model`. A field that is absent has its default.
     pub config: BTreeMap<String, Vec<String>>,
@@ -211,7 +211,7 @@ pub struct PepNode {
     pub outcasts: Vec<String>,
     /// The addresses with an explicit subscription.
     pub subscribers: Vec<String>,
-    /// Its items, oldest first.
+    /// The PEP node's items, oldest first.
     pub items: Vec<PepItem>,
 }
 
@@ -219,7 +219,7 @@ pub struct PepNode {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PepItem {
-    /// Its id.
+    /// The item's id.
     pub id: String,
     /// The element inside it.
     pub payload: String,
@@ -229,7 +229,7 @@ pub struct PepItem {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Message {
-    /// Its id in the archive, which clients have seen.
+    /// The message's id in the archive, which clients have seen.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub id: String,
     /// When the server has got it.

@@ -30,7 +30,7 @@ pub struct UserDetails {
     pub directory: bool,
     /// The mechanisms for which password keys are stored, such as `SCRAM-SHA-256`; empty if the user has no password.
     pub keys: Vec<String>,
-    /// Its sessions, sorted by resource.
+    /// The user's sessions, sorted by resource.
     pub devices: Vec<Device>,
     /// Stanzas that wait until a resource is available.
     pub waiting: u64,

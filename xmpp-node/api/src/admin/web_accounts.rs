@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 /// An account, as it is in force on the answering node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAccount {
-    /// Its name.
+    /// The account's name.
     pub name: String,
-    /// Its role.
+    /// The account's role.
     pub role: WebRole,
     /// Whether the account is replicated with this password and role. If false, it comes from the node's password file.
     pub replicated: bool,
@@ -18,8 +18,8 @@ pub struct WebAccount {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WebRole {
-    /// It may see the pages.
+    /// The account may see the pages.
     ReadOnly,
-    /// It may also make changes, and download backups.
+    /// The account may also make changes, and download backups.
     Admin,
 }

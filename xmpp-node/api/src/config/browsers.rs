@@ -30,7 +30,7 @@ pub struct Token {
     /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_server: Option<String>,
-    /// The only algorithm that is accepted, such as `RS256`. Default none: all that fit the key.
+    /// The only algorithm that is accepted, such as `RS256`. Default none: all algorithms that match the key are accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
     /// The accepted values of `iss`. Default none: all are accepted.
@@ -42,10 +42,10 @@ pub struct Token {
     /// Whether a token without the claim `room` is valid, for all rooms. Default false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
-    /// One more value for `audiences`. Default none.
+    /// An additional value for `audiences`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub audience: Option<String>,
-    /// One more value for `issuers`. Default none.
+    /// An additional value for `issuers`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
 }
@@ -79,15 +79,15 @@ pub struct Relay {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RelayKind {
-    /// Tells a client its public address.
+    /// Reports a client's public address to the client.
     Stun,
-    /// Passes data on.
+    /// Relays media.
     Turn,
-    /// Passes data on, inside TLS.
+    /// Relays media, inside TLS.
     Turns,
 }
 
-/// The protocol below STUN and TURN.
+/// The transport protocol of STUN and TURN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Transport {

@@ -17,7 +17,7 @@ pub struct Health {
     /// The operation that its disk has not finished yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
-    /// Its store, if the cluster has one. A member whose store fails still serves.
+    /// The node's store, if the cluster has one. A member whose store fails still serves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
     /// The latest backup volume report. In a node status, it appears under the capacities instead.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub struct OverriddenKey {
     /// The key, such as `clients.anonymous`.
     pub key: String,
-    /// Its value in the file, for people.
+    /// The value in the configuration file, in human-readable form.
     pub file: String,
     /// The value in force, for people.
     pub cluster: String,

@@ -69,7 +69,7 @@ pub struct LinkFailure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkCause {
-    /// Its name has no address.
+    /// The peer's host name does not resolve.
     NoAddress,
     /// Nobody answers at its address.
     NoAnswer,

@@ -78,7 +78,7 @@ impl ClientRefusal {
 )]
 #[serde(rename_all = "snake_case")]
 pub enum ClientRefusalCause {
-    /// Its stream was for another domain.
+    /// The client's stream was for another domain.
     UnknownDomain,
     /// It had no token, or one that is not valid.
     Token,
@@ -92,9 +92,9 @@ pub enum ClientRefusalCause {
     ProxyProtocol,
     /// It came to the port without TLS, and not from a trusted proxy.
     UntrustedProxy,
-    /// Its web page is of an origin that is not allowed.
+    /// The origin of the client's web page is not allowed.
     Origin,
-    /// Its request for a WebSocket was incomplete.
+    /// The client's request for a WebSocket was incomplete.
     Upgrade,
     /// A limit was reached.
     Limit,

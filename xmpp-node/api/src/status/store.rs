@@ -46,7 +46,7 @@ pub enum StoreState {
     Filling,
     /// It falls behind the journal, or does not answer.
     Slow,
-    /// Its disk has too little space.
+    /// The store's disk has too little space.
     Full,
     /// The database cannot be opened, read or written.
     Failed,
