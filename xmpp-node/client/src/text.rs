@@ -23,7 +23,7 @@ pub fn loss(survivors: &Survivors) -> String {
     let name = &survivors.name;
     let of_log = match (survivors.lacks, survivors.led, survivors.until) {
         (0, true, _) => format!(
-            "{name} led the cluster and has everything that was accepted, unless the others went on without it"
+            "{name} led the cluster and has everything that was accepted, unless the other nodes continued without it"
         ),
         (0, false, Some(until)) => format!(
             "{name} has everything that was accepted until {} UTC; what was accepted later may be lost",
@@ -213,11 +213,11 @@ fn bridge_text(bridge: &BridgeStatus) -> String {
     let state = match (&bridge.attached, bridge.state) {
         (Some(_), _) if bridge.shared => shared_text(bridge),
         (Some(at), _) => format!("attached to {} since {}", at.node, at.since.shown()),
-        (None, BridgeState::Detached) => "detached, its queue waits".to_owned(),
+        (None, BridgeState::Detached) => "detached, stanzas are queued".to_owned(),
         (None, _) => "absent".to_owned(),
     };
     let unconfirmed = if bridge.unconfirmed {
-        ", answers no ping"
+        ", does not answer pings"
     } else {
         ""
     };
@@ -254,10 +254,10 @@ fn shared_text(bridge: &BridgeStatus) -> String {
 fn refusal_text(refusal: &RefusalStatus) -> String {
     let reason = match refusal.reason {
         RefusalReason::WrongSecret => "authentication failure: its secret is wrong",
-        RefusalReason::WrongCertificate => "authentication failure: its certificate is not for it",
+        RefusalReason::WrongCertificate => "authentication failure: wrong certificate for bridge",
         RefusalReason::UnknownBridge => "authentication failure: no bridge has this name",
         RefusalReason::Conflict => "name in use: it is served by another stream",
-        RefusalReason::TooManyFailures => "authentication failure: too many failed before it",
+        RefusalReason::TooManyFailures => "authentication failure: too many failed attempts",
     };
     let (from, count, at) = (&refusal.from, refusal.count, refusal.at.shown());
     format!("{reason} (from {from}, {count} times, last at {at})")

@@ -40,6 +40,6 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
 fn journal_text(journal: &LimitUsage) -> String {
     let (used, most) = (ByteSize(journal.used), ByteSize(journal.most));
     format!(
-        "{used} of {most} wait for the stores; when it is full, what would be stored is refused"
+        "{used} of {most} not yet written to the stores; when the journal is full, new records are rejected"
     )
 }
