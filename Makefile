@@ -27,7 +27,7 @@ test: ## run unit tests, simulations and clusters of real processes; needs no ro
 	@scripts/require test && scripts/claim && scripts/test
 
 test-all: ## the same, and third-party software, earlier releases and Kubernetes; first says what it installs and changes
-	@scripts/test-setup && scripts/require test && scripts/claim && scripts/test all
+	@scripts/require test && scripts/test-setup && scripts/claim && scripts/test all
 
 test-quick: ## run only unit tests and simulations
 	@scripts/require test && scripts/claim && scripts/test quick
