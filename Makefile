@@ -43,7 +43,7 @@ interop-slow: ## run the slow tests with third-party software; needs traefik and
 conformance: ## compare component streams and rooms of this server, Prosody and ejabberd, and write docs/reference/conformance.md
 	@scripts/require test && scripts/claim && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
-	XMPP_BIN=$(abspath $(TARGET))/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q --tb=no tests/interop --prosody
 
 fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer; needs rustup
