@@ -136,13 +136,13 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
             &[&good],
             Some(true),
             "BackedUp",
-            "of 2026-12-20T03:00:09Z: /b/x; warning: w",
+            "finished at 2026-12-20T03:00:09Z: /b/x; warning: w",
         ),
         (
             &[&bad, &good],
             Some(false),
             "BackupFailed",
-            "no bucket b Fix: create it; the last good",
+            "no bucket b Fix: create it; the last successful",
         ),
         (
             &[&bad],

@@ -323,7 +323,7 @@ mod tests {
         );
         assert_eq!(
             on_kubernetes(finding("x", "y", ""), "calls").fix,
-            "xmpp callbridge add cb9"
+            "edit spec.bridges in XmppCluster calls"
         );
     }
 

@@ -167,7 +167,7 @@ async fn a_node_that_is_left_alone_tells_who_is_missing_even_after_a_restart() -
             ensure!(!leads && status.votes_seen == 1, "{told}");
             ensure!(!told.contains("(Leader)"), "{told}");
             ensure!(told.contains("\nLeader             : none, "), "{told}");
-            let quorum = "\nQuorum             : lost, 1 of 2 votes needed are here, since ";
+            let quorum = "\nQuorum             : lost, 1 of 2 required votes available, since ";
             ensure!(told.contains(quorum), "{told}");
             for peer in &whole.peers {
                 let (name, address) = (&peer.name, &peer.address);

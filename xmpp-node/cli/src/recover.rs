@@ -86,7 +86,7 @@ mod tests {
         assert!(text.contains("until 2026-Dec-21 10:00:00 UTC"), "{text}");
         assert!(text.contains("If xmpp2 come back"), "{text}");
         survivors.until = None;
-        assert!(warning(&survivors).contains("nobody knows"));
+        assert!(warning(&survivors).contains("unknown how current"));
         survivors.lacks = 7;
         assert!(warning(&survivors).contains("lacks at least 7 entries"));
         survivors.store_lacks = 9;

@@ -95,7 +95,7 @@ fn a_failed_cluster_says_who_is_missing_since_when() {
     let end = format!(
         "\
 Leader             : none, FOLLOWER since 2020-Jan-01 00:07:58
-Quorum             : lost, 1 of 2 votes needed are here, since 2020-Jan-01 00:08:58
+Quorum             : lost, 1 of 2 required votes available, since 2020-Jan-01 00:08:58
 Unreachable        : xmpp1 (voter) at {} since 2020-Jan-01 00:07:58
 Unreachable        : xmpp2 (voter) at {} since 2020-Jan-01 00:08:58
 ",

@@ -30,9 +30,7 @@ pub fn loss(survivors: &Survivors) -> String {
             until.shown()
         ),
         (0, false, None) => {
-            format!(
-                "nobody knows until when {name} has everything: what was accepted last may be lost"
-            )
+            format!("it is unknown how current {name} is: recently accepted data may be lost")
         }
         (lacks, _, Some(until)) => format!(
             "{name} lacks at least {lacks} entries of the log, which will be lost; it has everything that was accepted until {} UTC",
@@ -362,7 +360,7 @@ fn failed(status: &NodeStatus, text: &mut String) {
     line(
         text,
         format_args!(
-            "Quorum             : lost, {seen} of {needed} votes needed are here, since {}",
+            "Quorum             : lost, {seen} of {needed} required votes available, since {}",
             since.shown()
         ),
     );

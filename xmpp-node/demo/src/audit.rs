@@ -170,14 +170,24 @@ mod tests {
     fn every_difference_is_told() {
         type Change = fn(&mut Vec<NodeStatus>);
         let cases: [(&str, Change); 8] = [
-            ("9 accepted, the bridges 10", |n| n[0].ledger.accepted = 9),
-            ("11 accepted, the bridges 10", |n| n[0].ledger.accepted = 11),
-            ("7 delivered, the bridges 8", |n| n[1].ledger.delivered = 7),
-            ("3 bounced and expired, the bridges 2", |n| {
+            ("9 accepted, but the bridges counted 10", |n| {
+                n[0].ledger.accepted = 9
+            }),
+            ("11 accepted, but the bridges counted 10", |n| {
+                n[0].ledger.accepted = 11
+            }),
+            ("7 delivered, but the bridges counted 8", |n| {
+                n[1].ledger.delivered = 7
+            }),
+            ("3 bounced and expired, but the bridges counted 2", |n| {
                 n[2].ledger.bounced = 2
             }),
-            ("1 queued, the bridges 0", |n| n[2].ledger.queued = 1),
-            ("1 discarded, the bridges 0", |n| n[2].ledger.discarded = 1),
+            ("1 queued, but the bridges counted 0", |n| {
+                n[2].ledger.queued = 1
+            }),
+            ("1 discarded, but the bridges counted 0", |n| {
+                n[2].ledger.discarded = 1
+            }),
             ("has -1 unaccounted", |n| n[0].ledger.unaccounted = -1),
             ("xmpp2 and xmpp3 have different states at entry 9", |n| {
                 n[2].digest = "other".to_owned();

@@ -35,7 +35,7 @@ async fn a_backup_for_a_key_shows_its_contents_to_the_owner_alone() {
             .any(|part| part == b"everything" || part == b"sealing_ke")
     );
 
-    let label = "Made   : 2026-Dec-21 10:00:00 UTC\n\
+    let label = "Created: 2026-Dec-21 10:00:00 UTC\n\
         Domain : example.test\n\
         Level  : 1\n\
         Release: 0.2.0 (1a2b3c4)\n";

@@ -28,7 +28,10 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
         .stores()
         .filter_map(|(name, store)| match name == status.name {
             true => Some(("Store", store_text(store))),
-            false => Some(("Other store", format!("that of {name} {}", store.fault()?))),
+            false => Some((
+                "Other store",
+                format!("the store on {name} {}", store.fault()?),
+            )),
         });
     stores.chain(
         status

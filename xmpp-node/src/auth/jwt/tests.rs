@@ -182,7 +182,7 @@ fn a_file_without_a_key_is_refused_by_its_configuration_key() {
             "-----BEGIN PUBLIC KEY-----\n*\n-----END PUBLIC KEY-----",
             "key = 'keys'",
             "clients.token.key",
-            "damaged",
+            "invalid key",
         ),
         (
             "a\r\n# b\r\n",
