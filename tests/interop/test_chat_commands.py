@@ -48,3 +48,24 @@ def test_the_demo_tells_a_client_all_that_it_needs(tmp_path: Path, port_offset: 
     passwords, manifest = (json.loads((tmp_path / "run" / name).read_text()) for name in ("users.json", "demo.json"))
     assert f"alice@example.test, password {passwords['alice@example.test']}" in done.stdout
     assert f"Trust    : {manifest['ca']}" in done.stdout and f"wss://{manifest['nodes'][0]['websocket']}/" in done.stdout
+
+
+async def test_chat_set_requires_chat_and_keeps_omitted_settings(harness: Harness) -> None:
+    async with harness.node() as node:
+        assert "xmpp chat enable" in xmpp(node, "chat set --without push", code=1)
+        xmpp(node, "chat enable --without push")
+        xmpp(node, "chat set --without password-change")
+        shown = node.xmpp("chat", "show")
+        assert (shown["pep"], shown["push"], shown["password_change"]) == (True, False, False)
+
+
+async def test_backup_list_shows_the_newest_backup_first(harness: Harness, tmp_path: Path) -> None:
+    (backups := tmp_path / "backups").mkdir()
+    async with harness.node() as node:
+        recipient = node.xmpp("backup", "key", tmp_path / "backup.key")["recipient"]
+        xmpp(node, f"backup {backups} --recipient {recipient}")
+        (newer,) = backups.iterdir()
+        older = backups / f"xmpp-20200101T000000Z-{newer.name.split('-', 2)[2]}"
+        older.write_bytes(newer.read_bytes())
+        listed = xmpp(node, f"backup list {backups}")
+        assert listed.index(newer.name) < listed.index(older.name)

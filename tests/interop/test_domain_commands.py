@@ -58,3 +58,14 @@ async def test_a_room_service_has_its_own_rooms_and_keeps_what_a_change_does_not
         assert "Rooms: 1" in xmpp(node, "room service remove rooms.other.test", code=2)
         xmpp(node, "room service remove rooms.other.test --yes")
         assert json.loads(xmpp(node, "-o json room list"))["rooms"] == []
+
+
+async def test_show_prints_one_entry_of_the_list(harness: Harness) -> None:
+    async with harness.node() as node:
+        xmpp(node, "room serve")
+        for noun, name in ("domain", "other.test"), ("room service", "rooms.other.test"):
+            xmpp(node, f"{noun} add {name}")
+            _, added = node.xmpp(*noun.split(), "list")
+            assert node.xmpp(*noun.split(), "show", name) == added
+            assert name in xmpp(node, f"{noun} show {name}")
+            assert f"xmpp {noun} list" in xmpp(node, f"{noun} show missing.test", code=1)
