@@ -137,7 +137,9 @@ impl Further {
         let (request, text) = match self {
             Self::List => return Answer::of(output, &all, || all.iter().map(render).collect()),
             Self::Show { domain } => {
-                let first = all.iter().find(|it| it.first).map(|it| it.name.as_str());
+                // A node outside a cluster lists its domain without marking it as the first.
+                let first = all.iter().find(|it| it.first).or_else(|| all.first());
+                let first = first.map(|it| it.name.as_str());
                 let domain = known(domain.as_deref().or(first).unwrap_or_default())?;
                 return Answer::of(output, domain, || render(domain));
             }

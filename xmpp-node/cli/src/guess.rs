@@ -186,6 +186,9 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("password", "passwd"),
 ];
 
+/// Typos of `list` and `show`, for commands where clap would accept them as a domain or file name.
+const MISSPELLED: &str = "lst lis lsit lits ilst lists shw sho shwo sohw";
+
 /// Guesses without an equivalent below the same command: that command, the guessed words, and the fix.
 const HINTS: &[(&str, &str, &str)] = &[
     (
@@ -208,6 +211,12 @@ const HINTS: &[(&str, &str, &str)] = &[
     ),
     ("xmpp", "restart", "run `xmpp disable`, then `xmpp enable`"),
     ("xmpp", "version", "use `xmpp --version`"),
+    ("xmpp abuse", "list show", "use `xmpp abuse top`"),
+    (
+        "xmpp backup",
+        MISSPELLED,
+        "use `xmpp backup list` or `xmpp backup show`",
+    ),
     ("xmpp backup", "add", "use `xmpp backup <place>`"),
     (
         "xmpp backup",
@@ -232,11 +241,22 @@ const HINTS: &[(&str, &str, &str)] = &[
         "use `xmpp cluster limits` or `xmpp cluster contacts`",
     ),
     (
+        "xmpp cluster",
+        "members nodes peers",
+        "use `xmpp cluster status`",
+    ),
+    (
+        "xmpp domain",
+        MISSPELLED,
+        "use `xmpp domain list` or `xmpp domain show`",
+    ),
+    (
         "xmpp erasure",
         "remove",
         "to erase the data, use `xmpp erasure now`; to keep it, use `xmpp erasure cancel`",
     ),
     ("xmpp import", "prosody ejabberd users", IMPORTS),
+    ("xmpp invite", "add", "use `xmpp invite`"),
     (
         "xmpp room",
         "enable disable",
@@ -294,6 +314,11 @@ mod tests {
             ("node remove", "cluster remove"),
             ("cluster delete", "cluster remove"),
             ("domain delete", "domain remove"),
+            ("domain lst", "domain list"),
+            ("backup shwo", "backup show"),
+            ("abuse ls", "abuse top"),
+            ("cluster members", "cluster status"),
+            ("invite create", "invite"),
             ("jitsi create", "jitsi setup"),
             ("erasure rm --all", "erasure cancel"),
             ("backup create", "backup <place>"),

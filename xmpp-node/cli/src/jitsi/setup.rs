@@ -248,7 +248,7 @@ impl Outcome {
             }
         };
         row("Domain", &self.domain);
-        row("Log-in", &self.login);
+        row("Login", &self.login);
         row("Guests", self.guest_domain.as_deref().unwrap_or_default());
         row("Rooms", &self.muc_domain);
         row("Accounts", &self.accounts.join(", "));

@@ -211,9 +211,9 @@ pub(super) fn render(user: &UserDetails) -> String {
         None => presence(user.devices.len()),
     };
     let log_in = match (user.directory, user.keys.as_slice()) {
-        (true, _) => "by the directory".to_owned(),
+        (true, _) => "directory".to_owned(),
         (false, []) => "no password".to_owned(),
-        (false, keys) => format!("by a password, with keys for {}", keys.join(" and ")),
+        (false, keys) => format!("password, with keys for {}", keys.join(" and ")),
     };
     let rows = [
         ("User", user.name.clone()),
@@ -221,7 +221,7 @@ pub(super) fn render(user: &UserDetails) -> String {
         ("Name", user.display_name.clone()),
         ("State", state.to_owned()),
         ("Erasure", erased.unwrap_or_default()),
-        ("Log-in", log_in),
+        ("Login", log_in),
         ("Groups", user.groups.join(", ")),
         ("Waiting", user.waiting.to_string()),
     ];
