@@ -245,6 +245,8 @@ async def test_bridges_that_are_there_and_that_are_refused(cluster):
         await expect(page.locator("#bridges tr", has_text=connected.jid)).to_contain_text("connected")
         picture = page.locator("#who svg")
         assert re.search(r"xmpp1 (leader|follower), \d+ bridge", await picture.get_attribute("aria-label"))
+        fills = await picture.evaluate("it => ['rect.leader', 'text.on'].map(part => getComputedStyle(it.querySelector(part)).fill)")
+        assert fills[0] != fills[1], "the leader's name is invisible"
 
 
 async def exported(page, link, name):
