@@ -74,23 +74,25 @@ spec:
         description: Auto-generated derived type for XmppClusterSpec via `CustomResource`
         properties:
           spec:
-            description: A resilient XMPP cluster for Call Bridges.
+            description: A highly available XMPP cluster for chat, Jitsi Meet and
+              Call Bridges.
             properties:
               backup:
-                description: 'Makes backups on a schedule. Default: none are made.'
+                description: Scheduled backups. Disabled by default.
                 nullable: true
                 properties:
                   keep:
-                    description: Number of backups that are kept. Older ones of the
-                      same cluster are removed. Default 14.
+                    description: Number of backups to keep. Older backups of the same
+                      cluster are deleted. Default 14.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     nullable: true
                     type: integer
                   passphraseRef:
-                    description: A Secret with the passphrase that opens the backups.
-                      Keep a copy of it outside this Kubernetes cluster.
+                    description: |-
+                      A Secret that contains the passphrase used to encrypt backups. Keep a copy of the passphrase outside this
+                      Kubernetes cluster.
                     nullable: true
                     properties:
                       key:
@@ -112,8 +114,8 @@ spec:
                     type: object
                   recipients:
                     description: |-
-                      Public keys that backups are encrypted for, as `xmpp backup key` prints them. Any of the private keys opens them, and nobody else
-                      can read them.
+                      Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup requires one of
+                      the matching private keys.
                     items:
                       maxLength: 100
                       pattern: ^age1[a-z0-9]+$
@@ -122,7 +124,7 @@ spec:
                     minItems: 1
                     type: array
                   s3:
-                    description: A bucket for the backups.
+                    description: The S3 bucket in which backups are stored.
                     nullable: true
                     properties:
                       bucket:
@@ -132,24 +134,24 @@ spec:
                         pattern: ^[A-Za-z0-9._-]+$
                         type: string
                       ca:
-                        description: 'The CA of the store''s certificate. Default:
-                          the usual public ones.'
+                        description: 'The CA used to verify the certificate of the
+                          S3 endpoint. Default: the standard public CAs.'
                         nullable: true
                         properties:
                           configMapRef:
-                            description: The ConfigMap with the CAs.
+                            description: The ConfigMap that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -158,19 +160,19 @@ spec:
                             - name
                             type: object
                           secretRef:
-                            description: The Secret with the CAs.
+                            description: The Secret that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -184,8 +186,9 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
-                          backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
+                          `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
+                          service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -197,8 +200,8 @@ spec:
                         - name
                         type: object
                       endpoint:
-                        description: 'URL of the store, such as `https://s3.example.test:9000`.
-                          Default: that of AWS.'
+                        description: 'URL of the S3 endpoint, such as `https://s3.example.test:9000`.
+                          Default: the AWS endpoint.'
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -207,14 +210,14 @@ spec:
                       env:
                         additionalProperties:
                           type: string
-                        description: Further variables for `xmpp backup`, at most
-                          16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
-                          Not for secrets.
+                        description: |-
+                          Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
+                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
-                        description: 'Folder in the bucket, such as `xmpp/calls`.
-                          Default: none.'
+                        description: 'Prefix of the object keys in the bucket, such
+                          as `xmpp/calls`. Default: none.'
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -232,8 +235,8 @@ spec:
                     type: object
                   schedule:
                     description: |-
-                      When backups are made, as in a CronJob: minute, hour, day of the month, month, day of the week. `0 3 * * *` is three o'clock each
-                      night.
+                      Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For example, `0 3 *
+                      * *` runs daily at 03:00.
                     maxLength: 100
                     minLength: 1
                     pattern: ^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+(
@@ -248,7 +251,7 @@ spec:
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
                   volume:
-                    description: A volume for the backups.
+                    description: The volume in which backups are stored.
                     nullable: true
                     properties:
                       claimName:
@@ -259,9 +262,9 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: Size of a new volume. The operator creates the
-                          claim `<cluster>-backups`, lets it grow with this field,
-                          and never deletes its volume.
+                        description: |-
+                          Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it when you increase
+                          this value. The operator never deletes the volume.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -279,7 +282,7 @@ spec:
                     - message: a volume for backups must have exactly one of claimName
                         and size
                       rule: has(self.claimName) != has(self.size)
-                    - message: storageClassName is for a new volume, which needs a
+                    - message: storageClassName applies only to a new volume and requires
                         size
                       rule: '!has(self.storageClassName) || has(self.size)'
                 required:
@@ -292,35 +295,34 @@ spec:
                     a backup is always encrypted'
                   rule: has(self.recipients) != has(self.passphraseRef)
               bridges:
-                description: The bridges that may connect, at most 256. Their names
-                  are unique.
+                description: The bridges that may connect, at most 256. Names must
+                  be unique.
                 items:
                   description: A bridge that may connect.
                   properties:
                     limits:
-                      description: Limits of this bridge, in addition to those of
-                        the cluster.
+                      description: Limits for this bridge. The cluster-wide limits
+                        also apply.
                       nullable: true
                       properties:
                         bytesPerSecond:
-                          description: Most bytes a second that members read from
-                            the bridge. A faster bridge is slowed down, and nothing
-                            is refused.
+                          description: Maximum number of bytes per second that the
+                            bridge may send. Excess traffic is delayed, not rejected.
                           format: int64
                           maximum: 1073741824
                           minimum: 1024
                           nullable: true
                           type: integer
                         queueBytes:
-                          description: Most bytes that may wait for the bridge. Values
-                            above `limits.sessionQueueBytes` have no effect.
+                          description: Maximum number of bytes queued for the bridge.
+                            Values above `limits.sessionQueueBytes` have no effect.
                           format: int64
                           maximum: 268435456
                           minimum: 65536
                           nullable: true
                           type: integer
                         queueStanzas:
-                          description: Most stanzas that may wait for the bridge.
+                          description: Maximum number of stanzas queued for the bridge.
                             Values above `limits.sessionQueueStanzas` have no effect.
                           format: int64
                           maximum: 1000000
@@ -328,9 +330,8 @@ spec:
                           nullable: true
                           type: integer
                         stanzasPerSecond:
-                          description: Most stanzas a second that members read from
-                            the bridge. A faster bridge is slowed down, and nothing
-                            is refused.
+                          description: Maximum number of stanzas per second that the
+                            bridge may send. Excess traffic is delayed, not rejected.
                           format: int64
                           maximum: 1000000
                           minimum: 1
@@ -345,8 +346,9 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                       type: string
                     secretRef:
-                      description: 'Your own Secret with the secret of the bridge.
-                        Default: the operator creates the Secret `<cluster>-bridge-<name>`.'
+                      description: |-
+                        An existing Secret that contains the bridge's shared secret. By default, the operator creates the Secret
+                        `<cluster>-bridge-<name>`.
                       nullable: true
                       properties:
                         key:
@@ -367,9 +369,9 @@ spec:
                       - name
                       type: object
                     shared:
-                      description: Lets up to 16 replicas of the bridge connect at
-                        the same time. Each conversation stays with one of them. Default
-                        false.
+                      description: |-
+                        Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a conversation are routed
+                        to the same replica. Default false.
                       type: boolean
                   required:
                   - name
@@ -381,27 +383,28 @@ spec:
                 x-kubernetes-list-type: map
               chat:
                 description: |-
-                  History, OMEMO, avatars, files, push and the change of passwords; `{}` switches all of them on. Where the spec does not say
-                  otherwise, it also brings clients, rooms, the port for browsers with an Ingress, and volumes of `10Gi`. Removing the field switches
-                  the services off; what is stored stays.
+                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
+                  enables all of them. Unless other fields override it, this field also enables clients, rooms and the HTTPS
+                  port with an Ingress, and sets the volume size to `10Gi`. Removing the field disables the services but keeps
+                  the stored data.
                 nullable: true
                 properties:
                   archive:
-                    description: Messages of users and rooms are archived (XEP-0313).
+                    description: Archives direct messages and room messages (XEP-0313).
                       Default true.
                     nullable: true
                     type: boolean
                   archiveDailySize:
-                    description: What one user may save in a day while messages are
-                      archived. Default `100Mi`.
+                    description: Maximum amount of data that one user may store per
+                      day when the archive is enabled. Default `100Mi`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
                     pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                     type: string
                   archiveDays:
-                    description: 'Days after which archived messages are erased. Default:
-                      they stay.'
+                    description: Retention period of archived messages, in days. By
+                      default, messages are kept indefinitely.
                     format: int32
                     maximum: 36500
                     minimum: 1
@@ -413,35 +416,35 @@ spec:
                     nullable: true
                     type: boolean
                   pep:
-                    description: Users have PEP (XEP-0163), and with it OMEMO, avatars,
-                      vCards and bookmarks. Default true.
+                    description: Enables PEP (XEP-0163), which OMEMO, avatars, vCards
+                      and bookmarks require. Default true.
                     nullable: true
                     type: boolean
                   postgresql:
                     description: |-
-                      Keeps the store in PostgreSQL. Adding, changing or removing this field moves the store while the cluster runs. Default: SQLite on
-                      the volume of each member.
+                      Uses PostgreSQL for the store. Adding, changing or removing this field migrates the data while the cluster
+                      is running. Default: SQLite on each member's volume.
                     nullable: true
                     properties:
                       ca:
-                        description: The CA of the server's certificate, such as the
-                          Secret `<cluster>-ca` of CloudNativePG.
+                        description: The CA used to verify the database server's certificate,
+                          such as CloudNativePG's Secret `<cluster>-ca`.
                         nullable: true
                         properties:
                           configMapRef:
-                            description: The ConfigMap with the CAs.
+                            description: The ConfigMap that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -450,19 +453,19 @@ spec:
                             - name
                             type: object
                           secretRef:
-                            description: The Secret with the CAs.
+                            description: The Secret that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -475,16 +478,17 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       key:
-                        description: Key of the URL in that Secret. Default `uri`.
+                        description: Key in the Secret that contains the URL. Default
+                          `uri`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       secretName:
-                        description: Name of a Secret with the connection URL, such
-                          as the `<cluster>-app` of CloudNativePG. The operator never
-                          changes it.
+                        description: |-
+                          Name of a Secret that contains the connection URL, such as CloudNativePG's `<cluster>-app`. The operator
+                          never changes the Secret.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -498,19 +502,20 @@ spec:
                     nullable: true
                     type: boolean
                   upload:
-                    description: The upload of files (XEP-0363).
+                    description: File uploads (XEP-0363).
                     nullable: true
                     properties:
                       dailySize:
-                        description: 'What one user may upload in a day. Default:
-                          ten of the largest files.'
+                        description: 'Maximum amount of data that one user may upload
+                          per day. Default: ten times the maximum file size.'
                         maxLength: 32
                         minLength: 1
                         nullable: true
                         pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                         type: string
                       days:
-                        description: Days after which files are erased. Default 30.
+                        description: Retention period of uploaded files, in days.
+                          Default 30.
                         format: int32
                         maximum: 36500
                         minimum: 1
@@ -521,8 +526,8 @@ spec:
                         nullable: true
                         type: boolean
                       fileSize:
-                        description: The largest file, such as `5Mi`. Default `10Mi`,
-                          with `s3` `1Gi`.
+                        description: Maximum file size, such as `5Mi`. Default `10Mi`,
+                          or `1Gi` with `s3`.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -530,8 +535,8 @@ spec:
                         type: string
                       s3:
                         description: |-
-                          A bucket for the files, which members and clients must both reach. It needs `credentialsRef`, and has no `env`. Default:
-                          they are in the store.
+                          An S3 bucket for uploaded files. Both members and clients must be able to reach it. `credentialsRef` is
+                          required, and `env` is not supported. By default, files are kept in the store (SQLite or PostgreSQL).
                         nullable: true
                         properties:
                           bucket:
@@ -541,24 +546,25 @@ spec:
                             pattern: ^[A-Za-z0-9._-]+$
                             type: string
                           ca:
-                            description: 'The CA of the store''s certificate. Default:
-                              the usual public ones.'
+                            description: 'The CA used to verify the certificate of
+                              the S3 endpoint. Default: the standard public CAs.'
                             nullable: true
                             properties:
                               configMapRef:
-                                description: The ConfigMap with the CAs.
+                                description: The ConfigMap that contains the CA certificates.
                                 nullable: true
                                 properties:
                                   key:
-                                    description: Key in the object. Its value may
-                                      have at most 65 536 bytes. Default `ca.crt`.
+                                    description: Key that contains the certificates.
+                                      Its value must not exceed 65 536 bytes. Default
+                                      `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
                                     nullable: true
                                     pattern: ^[-._a-zA-Z0-9]+$
                                     type: string
                                   name:
-                                    description: Name of the object.
+                                    description: Name of the Secret or ConfigMap.
                                     maxLength: 253
                                     minLength: 1
                                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -567,19 +573,20 @@ spec:
                                 - name
                                 type: object
                               secretRef:
-                                description: The Secret with the CAs.
+                                description: The Secret that contains the CA certificates.
                                 nullable: true
                                 properties:
                                   key:
-                                    description: Key in the object. Its value may
-                                      have at most 65 536 bytes. Default `ca.crt`.
+                                    description: Key that contains the certificates.
+                                      Its value must not exceed 65 536 bytes. Default
+                                      `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
                                     nullable: true
                                     pattern: ^[-._a-zA-Z0-9]+$
                                     type: string
                                   name:
-                                    description: Name of the object.
+                                    description: Name of the Secret or ConfigMap.
                                     maxLength: 253
                                     minLength: 1
                                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -594,8 +601,9 @@ spec:
                               rule: has(self.secretRef) != has(self.configMapRef)
                           credentialsRef:
                             description: |-
-                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
-                              backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
+                              `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
+                              service account in `podTemplate.spec.serviceAccountName`.
                             properties:
                               name:
                                 description: Name of the Secret.
@@ -607,8 +615,8 @@ spec:
                             - name
                             type: object
                           endpoint:
-                            description: 'URL of the store, such as `https://s3.example.test:9000`.
-                              Default: that of AWS.'
+                            description: 'URL of the S3 endpoint, such as `https://s3.example.test:9000`.
+                              Default: the AWS endpoint.'
                             maxLength: 512
                             minLength: 1
                             nullable: true
@@ -617,14 +625,14 @@ spec:
                           env:
                             additionalProperties:
                               type: string
-                            description: Further variables for `xmpp backup`, at most
-                              16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
-                              Not for secrets.
+                            description: |-
+                              Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
+                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
                             maxProperties: 16
                             type: object
                           prefix:
-                            description: 'Folder in the bucket, such as `xmpp/calls`.
-                              Default: none.'
+                            description: 'Prefix of the object keys in the bucket,
+                              such as `xmpp/calls`. Default: none.'
                             maxLength: 512
                             minLength: 1
                             nullable: true
@@ -641,9 +649,9 @@ spec:
                         - bucket
                         type: object
                       totalSize:
-                        description: 'What all files may take together. Default: two
-                          fifths of a member''s volume; `4Gi` with `postgresql`; no
-                          limit with `s3`.'
+                        description: |-
+                          Maximum total size of all files. Default: 40% of a member's volume, `4Gi` with `postgresql`, or unlimited
+                          with `s3`.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -651,8 +659,8 @@ spec:
                         type: string
                       url:
                         description: |-
-                          URL at which clients reach the port for browsers, such as `https://chat.example.test`. Files are below `/upload`. Default:
-                          `https://` and the host of the Ingress or HTTPRoute of `clients.webSocket`.
+                          Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
+                          Default: `https://<host>`, using the host of the Ingress or HTTPRoute in `clients.webSocket`.
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -664,26 +672,25 @@ spec:
                         has temporary credentials, and presigned URLs would expire
                         with them'
                       rule: '!has(self.s3) || has(self.s3.credentialsRef)'
-                    - message: upload.s3 cannot have env, which is only for the Jobs
-                        of backups
+                    - message: upload.s3 cannot have env, which applies only to backup
+                        Jobs
                       rule: '!has(self.s3) || !has(self.s3.env)'
                 type: object
               clients:
-                description: 'Lets XMPP clients connect too. Default: only bridges
-                  can connect.'
+                description: Settings for XMPP client connections. By default, only
+                  bridges can connect.
                 nullable: true
                 properties:
                   anonymous:
-                    description: 'Lets clients connect without a password. Default:
-                      they cannot.'
+                    description: Anonymous login. Disabled by default.
                     nullable: true
                     properties:
                       enabled:
-                        description: Lets clients connect without a password.
+                        description: Allows clients to log in anonymously.
                         type: boolean
                       users:
-                        description: Most such clients that one member adds to the
-                          cluster. Default 1000, and 10000 with `spec.jitsi`.
+                        description: Maximum number of anonymous clients that each
+                          member admits. Default 1000, or 10000 with `spec.jitsi`.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -694,24 +701,25 @@ spec:
                     type: object
                   clientCA:
                     description: |-
-                      Lets users log in with a certificate instead of a password. It must contain the user's address (`id-on-xmppAddr`), and be issued
-                      by one of these CAs. Changed CAs are used without a restart. Default: users need a password.
+                      CAs for login with a client certificate instead of a password. The certificate must contain the user's
+                      address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes take effect without a restart. By
+                      default, certificate login is disabled.
                     nullable: true
                     properties:
                       configMapRef:
-                        description: The ConfigMap with the CAs.
+                        description: The ConfigMap that contains the CA certificates.
                         nullable: true
                         properties:
                           key:
-                            description: Key in the object. Its value may have at
-                              most 65 536 bytes. Default `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
                             pattern: ^[-._a-zA-Z0-9]+$
                             type: string
                           name:
-                            description: Name of the object.
+                            description: Name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -720,19 +728,19 @@ spec:
                         - name
                         type: object
                       secretRef:
-                        description: The Secret with the CAs.
+                        description: The Secret that contains the CA certificates.
                         nullable: true
                         properties:
                           key:
-                            description: Key in the object. Its value may have at
-                              most 65 536 bytes. Default `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
                             pattern: ^[-._a-zA-Z0-9]+$
                             type: string
                           name:
-                            description: Name of the object.
+                            description: Name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -746,45 +754,48 @@ spec:
                       rule: has(self.secretRef) != has(self.configMapRef)
                   detachTimeoutSeconds:
                     description: |-
-                      Seconds for which the session of a disconnected client waits to be resumed; a client can ask for less. Default:
-                      `limits.detachTimeoutSeconds`. If neither is set, the session waits 600 seconds after its member has failed.
+                      Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
+                      Default: `limits.detachTimeoutSeconds`. If neither field is set, a session can be resumed for 600 seconds
+                      after a member failure.
                     format: int64
                     maximum: 86400
                     minimum: 5
                     nullable: true
                     type: integer
                   enabled:
-                    description: 'Lets clients connect: with STARTTLS on port 5222,
-                      and with TLS from the first byte on port 5221. `expose` covers
-                      both ports.'
+                    description: |-
+                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. `expose` applies to both
+                      ports.
                     type: boolean
                   idleTimeoutSeconds:
                     description: |-
-                      Seconds for which a client may be silent before a member pings it. Phones need some minutes to save their
-                      batteries. Default 30.
+                      Seconds that a client may be idle before the server pings it. Use several minutes to save battery on mobile
+                      devices. Default 30.
                     format: int64
                     maximum: 86400
                     minimum: 5
                     nullable: true
                     type: integer
                   plain:
-                    description: Offers the SASL mechanism PLAIN beside SCRAM. Each
-                      login by PLAIN costs a member some milliseconds. Default false.
+                    description: |-
+                      Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
+                      Default false.
                     type: boolean
                   relays:
                     description: STUN and TURN servers for calls, at most 16.
                     items:
-                      description: A STUN or TURN server of which clients are told
-                        (XEP-0215), so that calls get through firewalls.
+                      description: A STUN or TURN server that is advertised to clients
+                        (XEP-0215) so that calls work across firewalls.
                       properties:
                         host:
-                          description: Its DNS name or IP address.
+                          description: DNS name or IP address of the server.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
                           type: string
                         port:
-                          description: 'Its port. Default: 3478, and 5349 for `turns`.'
+                          description: 'Port of the server. Default: 3478, or 5349
+                            for `turns`.'
                           format: int32
                           maximum: 65535
                           minimum: 1
@@ -792,22 +803,22 @@ spec:
                           type: integer
                         secretName:
                           description: |-
-                            Name of a Secret whose key `secret` is shared with the TURN server (`static-auth-secret` of coturn). Clients get passwords that are
-                            made of it and end after `ttl`.
+                            Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
+                            coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         transport:
-                          description: How a relay is reached.
+                          description: Transport protocol of a relay.
                           enum:
                           - udp
                           - tcp
                           nullable: true
                           type: string
                         ttl:
-                          description: How long a password is valid, such as `90m`,
+                          description: Lifetime of a TURN password, such as `90m`,
                             at most `720h`. Default `24h`.
                           maxLength: 8
                           minLength: 2
@@ -832,19 +843,20 @@ spec:
                     maxItems: 16
                     type: array
                   token:
-                    description: 'Requires a token of clients without a password.
-                      Default: they need none.'
+                    description: Requires anonymous clients to present a JSON Web
+                      Token. By default, no token is required.
                     nullable: true
                     properties:
                       algorithm:
-                        description: 'The only algorithm that is accepted, such as
-                          `RS256`. Default: all that fit the key.'
+                        description: 'The required signature algorithm, such as `RS256`.
+                          Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                         type: string
                       audience:
-                        description: One more value for `audiences`.
+                        description: A single accepted audience, which is added to
+                          `audiences`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -859,7 +871,7 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: One more value for `issuers`.
+                        description: A single accepted issuer, which is added to `issuers`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -874,14 +886,14 @@ spec:
                         maxItems: 100
                         type: array
                       jwks:
-                        description: The older form of `jwksRef.key`.
+                        description: Legacy alternative to `jwksRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       jwksRef:
-                        description: A JSON Web Key Set.
+                        description: A Secret that contains a JSON Web Key Set.
                         nullable: true
                         properties:
                           key:
@@ -903,20 +915,21 @@ spec:
                         type: object
                       jwksUrl:
                         description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                          lets them connect to its port.
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       key:
-                        description: The older form of `keyRef.key`.
+                        description: Legacy alternative to `keyRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       keyRef:
-                        description: A secret for HMAC, or a public key in PEM.
+                        description: A Secret that contains an HMAC secret or a PEM-encoded
+                          public key.
                         nullable: true
                         properties:
                           key:
@@ -938,19 +951,19 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
-                          to its port.
+                          URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
+                          NetworkPolicy allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       roomOptional:
-                        description: A token without the claim `room` is valid, for
-                          all rooms. Default false.
+                        description: Accepts tokens without a `room` claim. Such tokens
+                          are valid for all rooms. Default false.
                         type: boolean
                       secretName:
-                        description: With `key` or `jwks`, the older form of `keyRef.name`
-                          or `jwksRef.name`.
+                        description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
+                          Requires `key` or `jwks`.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -958,25 +971,25 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl
-                        and keyServer, or else secretName
+                        and keyServer, or the legacy field secretName
                       rule: '[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl),
                         has(self.keyServer), has(self.secretName)].exists_one(given,
                         given)'
-                    - message: secretName needs exactly one of key and jwks, and they
-                        need secretName
+                    - message: secretName must be set together with exactly one of
+                        key and jwks
                       rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                         : !has(self.key) && !has(self.jwks)'
                   usersFrom:
-                    description: The source of users and their passwords. Without
-                      it the operator changes no users, not even those that it created
-                      before.
+                    description: |-
+                      The source of users and their passwords. If this field is not set, the operator does not change any users,
+                      including users that it created earlier.
                     nullable: true
                     properties:
                       secretRef:
                         description: |-
-                          A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
-                          removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
-                          removed.
+                          A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
+                          removes the user only if the operator created that user. For a user that already existed, the operator only
+                          sets the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -991,26 +1004,26 @@ spec:
                     - secretRef
                     type: object
                   webSocket:
-                    description: 'Lets browsers connect by WebSocket. Default: they
-                      cannot.'
+                    description: WebSocket and BOSH connections for browsers. Disabled
+                      by default.
                     nullable: true
                     properties:
                       appProtocol:
                         description: |-
-                          `appProtocol` of the port in the Service `<cluster>-websocket`, by which a proxy chooses how it speaks to members. Default:
-                          `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+                          The port's `appProtocol` in the Service `<cluster>-websocket`. Proxies use it to select the backend
+                          protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-./_a-zA-Z0-9]+$
                         type: string
                       enabled:
-                        description: Lets browsers connect by WebSocket (`/xmpp-websocket`)
-                          and BOSH (`/http-bind`), inside TLS.
+                        description: Enables WebSocket (`/xmpp-websocket`) and BOSH
+                          (`/http-bind`) connections over TLS.
                         type: boolean
                       httpRoute:
-                        description: Makes an HTTPRoute of the Gateway API that leads
-                          to this port, and a BackendTLSPolicy.
+                        description: Creates a Gateway API HTTPRoute and a BackendTLSPolicy
+                          for this port.
                         nullable: true
                         properties:
                           host:
@@ -1032,15 +1045,15 @@ spec:
                                   minLength: 1
                                   type: string
                                 namespace:
-                                  description: 'Its namespace. Default: that of this
-                                    resource.'
+                                  description: 'Namespace of the Gateway. Default:
+                                    the namespace of this XmppCluster.'
                                   maxLength: 63
                                   minLength: 1
                                   nullable: true
                                   type: string
                                 sectionName:
                                   description: 'Name of the listener. Default: all
-                                    that fit.'
+                                    matching listeners.'
                                   maxLength: 253
                                   minLength: 1
                                   nullable: true
@@ -1055,14 +1068,14 @@ spec:
                         - parentRefs
                         type: object
                       ingress:
-                        description: Makes an Ingress that leads to this port.
+                        description: Creates an Ingress for this port.
                         nullable: true
                         properties:
                           annotations:
                             additionalProperties:
                               type: string
                             description: Annotations of the Ingress, at most 32. They
-                              replace those of the operator.
+                              override annotations set by the operator.
                             maxProperties: 32
                             type: object
                           className:
@@ -1080,8 +1093,9 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
                           tlsSecretName:
-                            description: 'Secret with the certificate that browsers
-                              see. Default: that of the ingress controller.'
+                            description: 'Name of the Secret with the TLS certificate
+                              for the Ingress. Default: the ingress controller''s
+                              certificate.'
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1099,11 +1113,13 @@ spec:
                         type: array
                       plainHttp:
                         description: |-
-                          The port speaks plain HTTP, for proxies that end TLS and cannot begin it again. Only trusted proxies get a WebSocket there, and
-                          passwords cross the pod network unencrypted. Default false.
+                          Serves plain HTTP on this port, for proxies that terminate TLS and cannot re-encrypt traffic. WebSocket
+                          connections are then accepted only from trusted proxies, and passwords cross the pod network unencrypted.
+                          Default false.
                         type: boolean
                       port:
-                        description: Port of the members for it. Default 5443.
+                        description: The HTTPS port on which members listen. Default
+                          5443.
                         format: int32
                         maximum: 65535
                         minimum: 1024
@@ -1124,9 +1140,9 @@ spec:
                 type: object
               config:
                 description: |-
-                  Further settings of the members, by the sections and keys of a node's configuration file, such as
-                  `limits: {connections_per_address: 5000}`. They are checked before any pod is replaced. Keys that the operator owns, such as
-                  ports and certificates, are refused.
+                  Additional member settings, using the sections and keys of the node configuration file, such as `limits:
+                  {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys that the
+                  operator manages, such as ports and certificates, are rejected.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               domain:
@@ -1137,33 +1153,34 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                 type: string
                 x-kubernetes-validations:
-                - message: 'domain is immutable: certificates, addresses and the log
-                    are made for it; create another XmppCluster instead'
+                - message: 'domain is immutable: certificates, addresses and stored
+                    data depend on it; create another XmppCluster instead'
                   rule: self == oldSelf
                 - message: domain must be a DNS name, not an IP address
                   rule: '!self.matches(''^[0-9.]+$'')'
                 - message: 'domain must not have an internationalised label (xn--bcher-kva):
-                    such addresses are not served'
+                    such domains are not supported'
                   rule: '!self.matches(''(^|[.])xn--'')'
               domains:
                 description: |-
-                  Further domains of users, at most 32. A change replaces no pod. Deleting an entry removes the domain, if the operator created it
-                  and it has no users.
+                  Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes the domain only
+                  if the operator created the domain and it has no users.
                 items:
-                  description: A domain of users.
+                  description: A user domain.
                   properties:
                     anonymous:
-                      description: Lets anybody log in without password and token.
+                      description: Allows anyone to log in without a password or token.
                         Default false.
                       type: boolean
                     directory:
-                      description: The directory that checks log-ins. Then `passwords`
-                        concerns only users who are not in it.
+                      description: |-
+                        An external directory that authenticates users. If it is set, `passwords` applies only to users who are not
+                        in the directory.
                       nullable: true
                       properties:
                         caRef:
-                          description: 'The CA of its certificate, in PEM. Default:
-                            the CAs in the members'' image.'
+                          description: 'The PEM-encoded CA used to verify the directory''s
+                            certificate. Default: the CAs in the member image.'
                           nullable: true
                           properties:
                             key:
@@ -1184,12 +1201,13 @@ spec:
                           - name
                           type: object
                         hook:
-                          description: A web service that gets one POST for each log-in.
+                          description: A web service that verifies passwords. It receives
+                            one POST request per login.
                           nullable: true
                           properties:
                             secretRef:
-                              description: What it gets as the bearer token of each
-                                request.
+                              description: A Secret that contains the bearer token
+                                sent with each request.
                               properties:
                                 key:
                                   description: Key in the Secret. Its value may have
@@ -1209,7 +1227,8 @@ spec:
                               - name
                               type: object
                             url:
-                              description: Its URL, with HTTPS unless it is at localhost.
+                              description: URL of the service. HTTPS is required unless
+                                the host is localhost.
                               maxLength: 2048
                               pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                               type: string
@@ -1222,23 +1241,25 @@ spec:
                           nullable: true
                           properties:
                             activeDirectory:
-                              description: 'Takes the defaults for Active Directory:
-                                users log in by `sAMAccountName`, and `objectGUID`
-                                identifies them. Default false.'
+                              description: |-
+                                Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
+                                ID. Default false.
                               type: boolean
                             base:
-                              description: The entry below which the users are.
+                              description: Base DN for user searches.
                               maxLength: 2048
                               minLength: 1
                               type: string
                             bindDn:
-                              description: 'The account that searches. Default: anonymous.'
+                              description: 'DN of the account used for searches. Default:
+                                anonymous bind.'
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             bindPasswordRef:
-                              description: Its password.
+                              description: A Secret that contains the password of
+                                the account used for searches.
                               nullable: true
                               properties:
                                 key:
@@ -1259,51 +1280,52 @@ spec:
                               - name
                               type: object
                             filter:
-                              description: Finds a user, with `%u` for the name. Default
-                                `(uid=%u)`.
+                              description: Search filter for users, in which `%u`
+                                is replaced with the user name. Default `(uid=%u)`.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             groupBase:
-                              description: 'The entry below which the groups are.
-                                Default: `base`.'
+                              description: 'Base DN for group searches. Default: the
+                                value of `base`.'
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             idAttribute:
-                              description: An attribute such as `entryUUID` that identifies
-                                a person, so that another one of the same name is
-                                refused.
+                              description: |-
+                                An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
+                                same user name from logging in to the account.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             loginGroups:
-                              description: 'A filter for the groups whose members
-                                may log in. Default: all users may.'
+                              description: Search filter for the groups whose members
+                                may log in. By default, all users may log in.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             sharedGroups:
-                              description: A filter for the groups whose members have
-                                each other in their rosters.
+                              description: Search filter for shared roster groups.
+                                Members of such a group appear in each other's rosters.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             syncSeconds:
-                              description: How often the leader compares the directory
-                                with the users, or 0 for never. Default 300.
+                              description: |-
+                                Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
+                                300.
                               format: int32
                               maximum: 86400
                               minimum: 0
                               nullable: true
                               type: integer
                             tls:
-                              description: How connections to an LDAP server are protected.
+                              description: TLS mode for LDAP connections.
                               enum:
                               - Verified
                               - Unverified
@@ -1311,8 +1333,9 @@ spec:
                               nullable: true
                               type: string
                             urls:
-                              description: Servers with the same data, each `ldaps://HOST[:PORT]`,
-                                or `ldap://HOST[:PORT]` with STARTTLS.
+                              description: |-
+                                URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
+                                STARTTLS.
                               items:
                                 maxLength: 300
                                 pattern: ^ldaps?://[^/@ ]+/?$
@@ -1325,7 +1348,7 @@ spec:
                           - urls
                           type: object
                         oidc:
-                          description: An issuer of OpenID Connect.
+                          description: An OpenID Connect provider.
                           nullable: true
                           properties:
                             audiences:
@@ -1338,27 +1361,28 @@ spec:
                               minItems: 1
                               type: array
                             displayClaim:
-                              description: The claim with the name that colleagues
-                                see. Default `name`.
+                              description: The claim that contains the user's display
+                                name. Default `name`.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             groupsClaim:
-                              description: The claim with the user's groups. Default
-                                `groups`.
+                              description: The claim that contains the user's groups.
+                                Default `groups`.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             issuer:
-                              description: Its URL, exactly as in the claim `iss`.
+                              description: Issuer URL. It must exactly match the `iss`
+                                claim.
                               maxLength: 2048
                               pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                               type: string
                             loginGroups:
-                              description: 'The groups whose members may log in. Default:
-                                all users may.'
+                              description: The groups whose members may log in. By
+                                default, all users may log in.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -1366,15 +1390,15 @@ spec:
                               maxItems: 100
                               type: array
                             nameClaim:
-                              description: The claim with the user's name or address.
-                                Default `preferred_username`.
+                              description: The claim that contains the user's name
+                                or address. Default `preferred_username`.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
                             sharedGroups:
-                              description: The groups whose members have each other
-                                in their rosters, or `*` for all.
+                              description: Shared roster groups, or `*` for all groups.
+                                Members of such a group appear in each other's rosters.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -1392,34 +1416,35 @@ spec:
                         rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
                           given)'
                     name:
-                      description: Its name, a DNS name in lower case. An entry for
-                        `spec.domain` replaces `clients.anonymous` and `clients.token`.
+                      description: |-
+                        The domain name, in lower case. If it equals `spec.domain`, this entry overrides `clients.anonymous` and
+                        `clients.token`.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     passwords:
                       description: |-
-                        Lets its users log in with their passwords. Default true, but false with a `directory` and no `usersFrom`: whom the directory refuses
-                        must not keep a password from before.
+                        Allows login with passwords stored in the cluster. Default true. If `directory` is set and `usersFrom` is
+                        not, the default is false, so that users rejected by the directory cannot log in with an old password.
                       nullable: true
                       type: boolean
                     resources:
-                      description: Most clients that one of its users may have at
-                        once. Default 16.
+                      description: Maximum number of concurrent sessions per user.
+                        Default 16.
                       format: int32
                       maximum: 1000
                       minimum: 1
                       nullable: true
                       type: integer
                     tls:
-                      description: 'The certificate that its clients are shown. Default:
-                        that of `spec.tls`.'
+                      description: 'The certificate presented to clients of this domain.
+                        Default: the certificate from `spec.tls`.'
                       nullable: true
                       properties:
                         secretRef:
-                          description: A Secret with `tls.crt` and `tls.key`. Members
-                            use a renewed certificate at once.
+                          description: A Secret with `tls.crt` and `tls.key`. A renewed
+                            certificate takes effect immediately.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -1434,19 +1459,20 @@ spec:
                       - secretRef
                       type: object
                     tokens:
-                      description: 'Lets clients log in with a JSON Web Token. Default:
-                        they cannot.'
+                      description: Allows clients to log in with a JSON Web Token.
+                        Disabled by default.
                       nullable: true
                       properties:
                         algorithm:
-                          description: 'The only algorithm that is accepted, such
-                            as `RS256`. Default: all that fit the key.'
+                          description: 'The required signature algorithm, such as
+                            `RS256`. Default: any algorithm that matches the key type.'
                           maxLength: 5
                           nullable: true
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                           type: string
                         audience:
-                          description: One more value for `audiences`.
+                          description: A single accepted audience, which is added
+                            to `audiences`.
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1461,7 +1487,8 @@ spec:
                           maxItems: 100
                           type: array
                         issuer:
-                          description: One more value for `issuers`.
+                          description: A single accepted issuer, which is added to
+                            `issuers`.
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1476,14 +1503,14 @@ spec:
                           maxItems: 100
                           type: array
                         jwks:
-                          description: The older form of `jwksRef.key`.
+                          description: Legacy alternative to `jwksRef.key`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[-._a-zA-Z0-9]+$
                           type: string
                         jwksRef:
-                          description: A JSON Web Key Set.
+                          description: A Secret that contains a JSON Web Key Set.
                           nullable: true
                           properties:
                             key:
@@ -1505,20 +1532,21 @@ spec:
                           type: object
                         jwksUrl:
                           description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                            lets them connect to its port.
+                            allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                           type: string
                         key:
-                          description: The older form of `keyRef.key`.
+                          description: Legacy alternative to `keyRef.key`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[-._a-zA-Z0-9]+$
                           type: string
                         keyRef:
-                          description: A secret for HMAC, or a public key in PEM.
+                          description: A Secret that contains an HMAC secret or a
+                            PEM-encoded public key.
                           nullable: true
                           properties:
                             key:
@@ -1540,19 +1568,19 @@ spec:
                           type: object
                         keyServer:
                           description: |-
-                            URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
-                            to its port.
+                            URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
+                            NetworkPolicy allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                           type: string
                         roomOptional:
-                          description: A token without the claim `room` is valid,
-                            for all rooms. Default false.
+                          description: Accepts tokens without a `room` claim. Such
+                            tokens are valid for all rooms. Default false.
                           type: boolean
                         secretName:
-                          description: With `key` or `jwks`, the older form of `keyRef.name`
-                            or `jwksRef.name`.
+                          description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
+                            Requires `key` or `jwks`.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1560,24 +1588,25 @@ spec:
                       type: object
                       x-kubernetes-validations:
                       - message: tokens must have exactly one of keyRef, jwksRef,
-                          jwksUrl and keyServer, or else secretName
+                          jwksUrl and keyServer, or the legacy field secretName
                         rule: '[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl),
                           has(self.keyServer), has(self.secretName)].exists_one(given,
                           given)'
-                      - message: secretName needs exactly one of key and jwks, and
-                          they need secretName
+                      - message: secretName must be set together with exactly one
+                          of key and jwks
                         rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                           : !has(self.key) && !has(self.jwks)'
                     usersFrom:
-                      description: The source of its users and their passwords. Without
-                        it the operator changes no users there.
+                      description: |-
+                        The source of this domain's users and their passwords. If this field is not set, the operator does not
+                        change the domain's users.
                       nullable: true
                       properties:
                         secretRef:
                           description: |-
-                            A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
-                            removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
-                            removed.
+                            A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
+                            removes the user only if the operator created that user. For a user that already existed, the operator only
+                            sets the password.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -1595,8 +1624,8 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: 'nobody could log in at this domain: allow passwords,
-                      anonymous, tokens or a directory'
+                  - message: 'this domain has no login method: enable passwords, anonymous,
+                      tokens or a directory'
                     rule: '!has(self.passwords) || self.passwords || (has(self.anonymous)
                       && self.anonymous) || has(self.tokens) || has(self.directory)'
                 maxItems: 32
@@ -1606,8 +1635,8 @@ spec:
                 x-kubernetes-list-type: map
               drainSeconds:
                 description: |-
-                  Seconds between taking a pod out of the Services and stopping it, at most 600: as long as name servers keep its address. Default
-                  30, as in most clusters.
+                  Seconds to wait between removing a pod from the Services and stopping it, at most 600. Set this to the cache
+                  TTL of the Kubernetes DNS server. Default 30, which matches most clusters.
                 format: int32
                 maximum: 600
                 minimum: 0
@@ -1615,47 +1644,48 @@ spec:
                 type: integer
               erasureGracePeriodSeconds:
                 description: |-
-                  Seconds for which data is kept after an edit has removed it: users of a Secret, room services, domains, and history or files beyond
-                  a shorter retention. It goes out of service at once, and reverting the edit brings it back. With 0 it is erased at once. A change
-                  does not move the deadlines of pending erasures. Default 604800, which is seven days.
+                  Seconds to wait before erasing data that a configuration change removed. This applies to users from a
+                  Secret, room services, domains, and messages or files older than a shortened retention period. The data
+                  becomes unavailable immediately, but reverting the change within the grace period restores it. 0 erases data
+                  immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
                 format: int64
                 maximum: 315360000
                 minimum: 0
                 nullable: true
                 type: integer
               expose:
-                description: 'Lets bridges outside the Kubernetes network connect.
-                  Default: they cannot.'
+                description: Exposes the members to bridges outside the Kubernetes
+                  network. Disabled by default.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of these Services, at most 16. A cloud
-                      provider's load balancer may need some.
+                    description: Annotations for the per-member Services, such as
+                      cloud load balancer settings, at most 16.
                     maxProperties: 16
                     type: object
                   dnsEndpoint:
-                    description: Publishes the records of `status.dns.zone` by ExternalDNS,
-                      as a DNSEndpoint. Default false.
+                    description: Creates a DNSEndpoint so that ExternalDNS publishes
+                      the records in `status.dns.zone`. Default false.
                     type: boolean
                   members:
-                    description: 'Settings of single members, at most 7: the first
-                      entry is for the member with the ordinal 0, and so on.'
+                    description: Per-member settings in order of pod ordinal, starting
+                      at 0. At most 7 entries.
                     items:
-                      description: How one member is reached from outside.
+                      description: External access settings for one member.
                       properties:
                         annotations:
                           additionalProperties:
                             type: string
-                          description: Annotations of this member's Service, at most
-                            16, in addition to those of all.
+                          description: Annotations for this member's Service, at most
+                            16. They are added to `expose.annotations`.
                           maxProperties: 16
                           type: object
                         host:
                           description: |-
-                            DNS name or IP address by which bridges outside reach this member. Default: the address of the load balancer, or that of the
-                            pod's machine inside the Kubernetes network.
+                            DNS name or IP address that external bridges use to reach this member. Default: the address of the load
+                            balancer, or the internal address of the pod's Kubernetes node.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -1677,12 +1707,12 @@ spec:
                 type: object
               hibernated:
                 description: |-
-                  Stops all pods of the cluster. Volumes, Secrets and addresses stay, and the cluster goes on as it was once this is false again.
-                  Default false.
+                  Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
+                  the cluster again. Default false.
                 type: boolean
               image:
-                description: 'Image of the members. Default: the one that the operator
-                  was installed with, see `updatePolicy`.'
+                description: Container image of the members. Defaults to the image
+                  configured in the operator; see `updatePolicy`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
@@ -1697,12 +1727,14 @@ spec:
                 type: string
               jitsi:
                 description: |-
-                  Serves Jitsi Meet in place of Prosody, and with it clients. Adding or removing this field replaces the pods, one after the other;
-                  a change inside it does not. Removing it ends all conferences.
+                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing
+                  this field causes a rolling restart; changing its subfields does not. Removing the field ends all
+                  conferences.
                 nullable: true
                 properties:
                   admins:
-                    description: Further addresses that own all rooms, at most 90.
+                    description: Additional addresses that have owner permissions
+                      in every room, at most 90.
                     items:
                       maxLength: 1023
                       minLength: 1
@@ -1710,12 +1742,13 @@ spec:
                     maxItems: 90
                     type: array
                   allowEmptyToken:
-                    description: 'With `login: Tokens`, lets participants without
-                      a token log in at the same domain (`JWT_ALLOW_EMPTY`). Default
-                      false.'
+                    description: |-
+                      With `login: Tokens`, also allows login to the participant domain without a token (`JWT_ALLOW_EMPTY`).
+                      Default false.
                     type: boolean
                   authDomain:
-                    description: Domain of Jitsi's programs. Default `auth.<domain>`.
+                    description: Domain for the accounts of Jitsi components. Default
+                      `auth.<domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -1727,8 +1760,8 @@ spec:
                     nullable: true
                     properties:
                       caRef:
-                        description: 'The CA of its certificate, in PEM. Default:
-                          the CAs in the members'' image.'
+                        description: 'The PEM-encoded CA used to verify the directory''s
+                          certificate. Default: the CAs in the member image.'
                         nullable: true
                         properties:
                           key:
@@ -1749,12 +1782,13 @@ spec:
                         - name
                         type: object
                       hook:
-                        description: A web service that gets one POST for each log-in.
+                        description: A web service that verifies passwords. It receives
+                          one POST request per login.
                         nullable: true
                         properties:
                           secretRef:
-                            description: What it gets as the bearer token of each
-                              request.
+                            description: A Secret that contains the bearer token sent
+                              with each request.
                             properties:
                               key:
                                 description: Key in the Secret. Its value may have
@@ -1774,7 +1808,8 @@ spec:
                             - name
                             type: object
                           url:
-                            description: Its URL, with HTTPS unless it is at localhost.
+                            description: URL of the service. HTTPS is required unless
+                              the host is localhost.
                             maxLength: 2048
                             pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                             type: string
@@ -1787,23 +1822,25 @@ spec:
                         nullable: true
                         properties:
                           activeDirectory:
-                            description: 'Takes the defaults for Active Directory:
-                              users log in by `sAMAccountName`, and `objectGUID` identifies
-                              them. Default false.'
+                            description: |-
+                              Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
+                              ID. Default false.
                             type: boolean
                           base:
-                            description: The entry below which the users are.
+                            description: Base DN for user searches.
                             maxLength: 2048
                             minLength: 1
                             type: string
                           bindDn:
-                            description: 'The account that searches. Default: anonymous.'
+                            description: 'DN of the account used for searches. Default:
+                              anonymous bind.'
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           bindPasswordRef:
-                            description: Its password.
+                            description: A Secret that contains the password of the
+                              account used for searches.
                             nullable: true
                             properties:
                               key:
@@ -1824,50 +1861,52 @@ spec:
                             - name
                             type: object
                           filter:
-                            description: Finds a user, with `%u` for the name. Default
-                              `(uid=%u)`.
+                            description: Search filter for users, in which `%u` is
+                              replaced with the user name. Default `(uid=%u)`.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           groupBase:
-                            description: 'The entry below which the groups are. Default:
-                              `base`.'
+                            description: 'Base DN for group searches. Default: the
+                              value of `base`.'
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           idAttribute:
-                            description: An attribute such as `entryUUID` that identifies
-                              a person, so that another one of the same name is refused.
+                            description: |-
+                              An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
+                              same user name from logging in to the account.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           loginGroups:
-                            description: 'A filter for the groups whose members may
-                              log in. Default: all users may.'
+                            description: Search filter for the groups whose members
+                              may log in. By default, all users may log in.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           sharedGroups:
-                            description: A filter for the groups whose members have
-                              each other in their rosters.
+                            description: Search filter for shared roster groups. Members
+                              of such a group appear in each other's rosters.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           syncSeconds:
-                            description: How often the leader compares the directory
-                              with the users, or 0 for never. Default 300.
+                            description: |-
+                              Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
+                              300.
                             format: int32
                             maximum: 86400
                             minimum: 0
                             nullable: true
                             type: integer
                           tls:
-                            description: How connections to an LDAP server are protected.
+                            description: TLS mode for LDAP connections.
                             enum:
                             - Verified
                             - Unverified
@@ -1875,8 +1914,9 @@ spec:
                             nullable: true
                             type: string
                           urls:
-                            description: Servers with the same data, each `ldaps://HOST[:PORT]`,
-                              or `ldap://HOST[:PORT]` with STARTTLS.
+                            description: |-
+                              URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
+                              STARTTLS.
                             items:
                               maxLength: 300
                               pattern: ^ldaps?://[^/@ ]+/?$
@@ -1889,7 +1929,7 @@ spec:
                         - urls
                         type: object
                       oidc:
-                        description: An issuer of OpenID Connect.
+                        description: An OpenID Connect provider.
                         nullable: true
                         properties:
                           audiences:
@@ -1902,27 +1942,28 @@ spec:
                             minItems: 1
                             type: array
                           displayClaim:
-                            description: The claim with the name that colleagues see.
-                              Default `name`.
+                            description: The claim that contains the user's display
+                              name. Default `name`.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           groupsClaim:
-                            description: The claim with the user's groups. Default
-                              `groups`.
+                            description: The claim that contains the user's groups.
+                              Default `groups`.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           issuer:
-                            description: Its URL, exactly as in the claim `iss`.
+                            description: Issuer URL. It must exactly match the `iss`
+                              claim.
                             maxLength: 2048
                             pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                             type: string
                           loginGroups:
-                            description: 'The groups whose members may log in. Default:
-                              all users may.'
+                            description: The groups whose members may log in. By default,
+                              all users may log in.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -1930,15 +1971,15 @@ spec:
                             maxItems: 100
                             type: array
                           nameClaim:
-                            description: The claim with the user's name or address.
-                              Default `preferred_username`.
+                            description: The claim that contains the user's name or
+                              address. Default `preferred_username`.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
                           sharedGroups:
-                            description: The groups whose members have each other
-                              in their rosters, or `*` for all.
+                            description: Shared roster groups, or `*` for all groups.
+                              Members of such a group appear in each other's rosters.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -1955,23 +1996,24 @@ spec:
                       rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
                         given)'
                   domain:
-                    description: Domain of participants (`xmpp.domain` of the chart).
-                      It may be `spec.domain`. Default `meet.jitsi`.
+                    description: |-
+                      Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`. Default
+                      `meet.jitsi`.
                     maxLength: 200
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   features:
-                    description: The rules of conferences.
+                    description: Conference features and restrictions.
                     nullable: true
                     properties:
                       allModerators:
-                        description: Everybody is a moderator. Default false.
+                        description: Every participant is a moderator. Default false.
                         nullable: true
                         type: boolean
                       avModeration:
-                        description: Moderators can decide who may switch on microphone
+                        description: Moderators can control who may enable their microphone
                           and camera. Default true.
                         nullable: true
                         type: boolean
@@ -1980,8 +2022,8 @@ spec:
                         nullable: true
                         type: boolean
                       endConference:
-                        description: Moderators can end a conference for all. Default
-                          true.
+                        description: Moderators can end a conference for all participants.
+                          Default true.
                         nullable: true
                         type: boolean
                       fileSharing:
@@ -1990,81 +2032,82 @@ spec:
                         nullable: true
                         type: boolean
                       filterMessages:
-                        description: While moderators restrict the chat, members refuse
-                          the messages of others. Default false.
+                        description: Rejects messages from non-moderators while a
+                          moderator has restricted the chat. Default false.
                         nullable: true
                         type: boolean
                       hostsAreModerators:
-                        description: With `waitForHost`, each such host is a moderator.
+                        description: With `waitForHost`, every host becomes a moderator.
                           Default true.
                         nullable: true
                         type: boolean
                       lobby:
-                        description: Moderators can let newcomers wait in a lobby.
-                          Default true.
+                        description: Moderators can require new participants to wait
+                          in a lobby. Default true.
                         nullable: true
                         type: boolean
                       maxParticipants:
-                        description: Most participants of a conference, without Jitsi's
-                          programs. Default 1000.
+                        description: Maximum number of participants per conference,
+                          excluding Jitsi components. Default 1000.
                         format: int32
                         maximum: 1000
                         minimum: 1
                         nullable: true
                         type: integer
                       polls:
-                        description: Participants can make polls. Default true.
+                        description: Participants can create polls. Default true.
                         nullable: true
                         type: boolean
                       tenants:
-                        description: URLs of the form `/tenant/room` work. Default
+                        description: Enables URLs of the form `/tenant/room`. Default
                           true.
                         nullable: true
                         type: boolean
                       tokenAffiliation:
-                        description: A token says whether its owner is a moderator.
-                          Default false.
+                        description: Assigns the moderator role based on the participant's
+                          token. Default false.
                         nullable: true
                         type: boolean
                       validateNicks:
-                        description: A nick consists of ASCII letters, digits and
-                          `_`, and cannot change. Default true.
+                        description: Restricts nicknames to ASCII letters, digits
+                          and `_`, and prevents nickname changes. Default true.
                         nullable: true
                         type: boolean
                       verifySubject:
-                        description: The claim `sub` of a token must be `*`, the tenant,
-                          or without one the domain. Default false.
+                        description: Requires a token's `sub` claim to be `*` or the
+                          tenant (the domain, if there is no tenant). Default false.
                         nullable: true
                         type: boolean
                       waitForHost:
-                        description: Guests wait in the lobby until somebody with
-                          a token or password has come. Default false.
+                        description: Guests wait in the lobby until a host (a participant
+                          with a token or password) joins. Default false.
                         nullable: true
                         type: boolean
                     type: object
                   fullname:
                     description: |-
-                      What the names of the chart's objects begin with, if its values have `fullnameOverride` or `nameOverride`. Default:
-                      `<release>-jitsi-meet`, or the release if its name contains `jitsi-meet`.
+                      Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or `nameOverride`.
+                      Default: `<release>-jitsi-meet`, or `<release>` if the release name contains `jitsi-meet`.
                     maxLength: 63
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   guestDomain:
-                    description: Domain of guests. Default `guest.<domain>`.
+                    description: Domain for guests. Default `guest.<domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   guests:
-                    description: Lets participants without password or token log in
-                      at the domain of guests (`enableGuests` of the chart). Default
+                    description: |-
+                      Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi chart). Default
                       false.
                     type: boolean
                   hiddenDomain:
-                    description: Domain of recorder and transcriber. Default `hidden.<domain>`.
+                    description: Domain for the recorder and the transcriber. Default
+                      `hidden.<domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2088,28 +2131,28 @@ spec:
                     nullable: true
                     type: string
                   mucDomain:
-                    description: Domain of conferences. Default `muc.<domain>`.
+                    description: Domain for conference rooms. Default `muc.<domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   proxy:
-                    description: The HAProxy on each Node, through which Jitsi's pods
-                      reach the members.
+                    description: The HAProxy DaemonSet through which Jitsi pods connect
+                      to the members.
                     nullable: true
                     properties:
                       image:
-                        description: An image with the program `haproxy`, version
-                          2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
+                        description: A container image that contains `haproxy` 2.6
+                          or later. Default `docker.io/library/haproxy:3.2-alpine`.
                         maxLength: 512
                         minLength: 1
                         nullable: true
                         type: string
                       podTemplate:
                         description: |-
-                          Additions to its pods, whose container is `haproxy`. They must run on every Node that has a pod of Jitsi. Default: they run on all
-                          Nodes, whatever taints these have.
+                          Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on every Node that
+                          runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate all taints.
                         nullable: true
                         properties:
                           metadata:
@@ -2119,13 +2162,15 @@ spec:
                               annotations:
                                 additionalProperties:
                                   type: string
-                                description: Annotations, except those of the operator.
+                                description: Additional annotations. Annotations set
+                                  by the operator cannot be overridden.
                                 maxProperties: 32
                                 type: object
                               labels:
                                 additionalProperties:
                                   type: string
-                                description: Labels, except those of the operator.
+                                description: Additional labels. Labels set by the
+                                  operator cannot be overridden.
                                 maxProperties: 32
                                 type: object
                             type: object
@@ -2138,20 +2183,21 @@ spec:
                     type: object
                   relays:
                     description: |-
-                      STUN and TURN servers, at most 16. Their Secrets may have the chart's key `TURN_CREDENTIALS` in place of `secret`. Default: those
-                      of `clients.relays`.
+                      STUN and TURN servers, at most 16. Their Secrets may use the Jitsi chart's key `TURN_CREDENTIALS` instead of
+                      `secret`. Default: the value of `clients.relays`.
                     items:
-                      description: A STUN or TURN server of which clients are told
-                        (XEP-0215), so that calls get through firewalls.
+                      description: A STUN or TURN server that is advertised to clients
+                        (XEP-0215) so that calls work across firewalls.
                       properties:
                         host:
-                          description: Its DNS name or IP address.
+                          description: DNS name or IP address of the server.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
                           type: string
                         port:
-                          description: 'Its port. Default: 3478, and 5349 for `turns`.'
+                          description: 'Port of the server. Default: 3478, or 5349
+                            for `turns`.'
                           format: int32
                           maximum: 65535
                           minimum: 1
@@ -2159,22 +2205,22 @@ spec:
                           type: integer
                         secretName:
                           description: |-
-                            Name of a Secret whose key `secret` is shared with the TURN server (`static-auth-secret` of coturn). Clients get passwords that are
-                            made of it and end after `ttl`.
+                            Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
+                            coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         transport:
-                          description: How a relay is reached.
+                          description: Transport protocol of a relay.
                           enum:
                           - udp
                           - tcp
                           nullable: true
                           type: string
                         ttl:
-                          description: How long a password is valid, such as `90m`,
+                          description: Lifetime of a TURN password, such as `90m`,
                             at most `720h`. Default `24h`.
                           maxLength: 8
                           minLength: 2
@@ -2199,17 +2245,18 @@ spec:
                     maxItems: 16
                     type: array
                   release:
-                    description: Name of the release of Jitsi's Helm chart. The operator
-                      takes the accounts of Jitsi's programs from the Secrets of that
-                      release.
+                    description: |-
+                      Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components from the
+                      release's Secrets.
                     maxLength: 53
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   secrets:
-                    description: Secrets that take the place of those of the release,
-                      as `existingSecretName` does in the chart.
+                    description: |-
+                      Secrets to use instead of the release's Secrets. This corresponds to `existingSecretName` in the Jitsi
+                      chart.
                     nullable: true
                     properties:
                       jibri:
@@ -2262,14 +2309,15 @@ spec:
                     nullable: true
                     properties:
                       algorithm:
-                        description: 'The only algorithm that is accepted, such as
-                          `RS256`. Default: all that fit the key.'
+                        description: 'The required signature algorithm, such as `RS256`.
+                          Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                         type: string
                       audience:
-                        description: One more value for `audiences`.
+                        description: A single accepted audience, which is added to
+                          `audiences`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -2284,7 +2332,7 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: One more value for `issuers`.
+                        description: A single accepted issuer, which is added to `issuers`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -2299,14 +2347,14 @@ spec:
                         maxItems: 100
                         type: array
                       jwks:
-                        description: The older form of `jwksRef.key`.
+                        description: Legacy alternative to `jwksRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       jwksRef:
-                        description: A JSON Web Key Set.
+                        description: A Secret that contains a JSON Web Key Set.
                         nullable: true
                         properties:
                           key:
@@ -2328,20 +2376,21 @@ spec:
                         type: object
                       jwksUrl:
                         description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                          lets them connect to its port.
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       key:
-                        description: The older form of `keyRef.key`.
+                        description: Legacy alternative to `keyRef.key`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       keyRef:
-                        description: A secret for HMAC, or a public key in PEM.
+                        description: A Secret that contains an HMAC secret or a PEM-encoded
+                          public key.
                         nullable: true
                         properties:
                           key:
@@ -2363,19 +2412,19 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. The members' NetworkPolicy lets them connect
-                          to its port.
+                          URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
+                          NetworkPolicy allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       roomOptional:
-                        description: A token without the claim `room` is valid, for
-                          all rooms. Default false.
+                        description: Accepts tokens without a `room` claim. Such tokens
+                          are valid for all rooms. Default false.
                         type: boolean
                       secretName:
-                        description: With `key` or `jwks`, the older form of `keyRef.name`
-                          or `jwksRef.name`.
+                        description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
+                          Requires `key` or `jwks`.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2383,12 +2432,12 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl
-                        and keyServer, or else secretName
+                        and keyServer, or the legacy field secretName
                       rule: '[has(self.keyRef), has(self.jwksRef), has(self.jwksUrl),
                         has(self.keyServer), has(self.secretName)].exists_one(given,
                         given)'
-                    - message: secretName needs exactly one of key and jwks, and they
-                        need secretName
+                    - message: secretName must be set together with exactly one of
+                        key and jwks
                       rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                         : !has(self.key) && !has(self.jwks)'
                   usersFrom:
@@ -2398,9 +2447,9 @@ spec:
                     properties:
                       secretRef:
                         description: |-
-                          A Secret with at most 1000 users. Each key is the name of a user, and its value is the password. Deleting a key
-                          removes that user, if the operator created it. A user that already existed takes its password from the Secret but is never
-                          removed.
+                          A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
+                          removes the user only if the operator created that user. For a user that already existed, the operator only
+                          sets the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -2420,13 +2469,13 @@ spec:
                     and secrets.jvb
                   rule: has(self.release) || has(self.fullname) || (has(self.secrets)
                     && has(self.secrets.jicofo) && has(self.secrets.jvb))
-                - message: jitsi.login Tokens and jitsi.tokens need each other
+                - message: jitsi.login Tokens and jitsi.tokens must be set together
                   rule: (has(self.login) && self.login == 'Tokens') == has(self.tokens)
-                - message: jitsi.login Directory and jitsi.directory need each other
+                - message: jitsi.login Directory and jitsi.directory must be set together
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               limits:
-                description: Limits of stanzas, connections and queues, and the budgets
-                  of modules, the same for all members.
+                description: Limits on stanzas, connections and queues, and the memory
+                  budgets of modules. They apply to all members.
                 nullable: true
                 properties:
                   budgets:
@@ -2437,35 +2486,37 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                       type: string
                     description: |-
-                      Memory that modules may use, by their names, such as `roster: 256Mi`. The memory limit must be at least twice their sum. A change
-                      replaces no pod. Budgets that are not named here keep their values, by default a quarter of `config.limits.state_bytes`.
+                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice
+                      the sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget,
+                      which defaults to a quarter of `config.limits.state_bytes`.
                     maxProperties: 32
                     type: object
                   connections:
-                    description: Most connections of a member, of bridges and clients
-                      together. Default 10000.
+                    description: Maximum number of connections per member, counting
+                      both bridges and clients. Default 10000.
                     format: int64
                     maximum: 1000000
                     minimum: 1000
                     nullable: true
                     type: integer
                   detachTimeoutSeconds:
-                    description: Seconds for which stanzas wait for a disconnected
-                      bridge before they are returned as errors. Default 30.
+                    description: |-
+                      Seconds to keep stanzas queued for a disconnected bridge before returning them to their senders as errors.
+                      Default 30.
                     format: int64
                     maximum: 3600
                     minimum: 5
                     nullable: true
                     type: integer
                   maxStanzaBytes:
-                    description: Largest stanza in bytes. Default 262144.
+                    description: Maximum stanza size in bytes. Default 262144.
                     format: int64
                     maximum: 1048576
                     minimum: 10000
                     nullable: true
                     type: integer
                   sessionQueueBytes:
-                    description: Most bytes that may wait for one bridge. Default
+                    description: Maximum number of bytes queued for one bridge. Default
                       16777216.
                     format: int64
                     maximum: 268435456
@@ -2473,8 +2524,8 @@ spec:
                     nullable: true
                     type: integer
                   sessionQueueStanzas:
-                    description: Most stanzas that may wait for one bridge. Default
-                      10000.
+                    description: Maximum number of stanzas queued for one bridge.
+                      Default 10000.
                     format: int64
                     maximum: 1000000
                     minimum: 1
@@ -2486,14 +2537,14 @@ spec:
                   rule: '(has(self.sessionQueueBytes) ? self.sessionQueueBytes : 16777216)
                     >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)'
               paused:
-                description: Stops the operator from changing anything but the status
-                  and certificates that are due. The cluster keeps running. Default
-                  false.
+                description: |-
+                  Pauses reconciliation: the operator only updates the status and renews certificates. The cluster keeps
+                  running. Default false.
                 type: boolean
               podTemplate:
                 description: |-
-                  Additions to the members' pods: where they run, and what else runs in them. The member's own container is `xmpp-node`. A change
-                  replaces the pods, one after the other.
+                  Customizes the member pods, for example with scheduling rules or additional containers. The main container
+                  is named `xmpp-node`. Changes cause a rolling restart.
                 nullable: true
                 properties:
                   metadata:
@@ -2503,13 +2554,15 @@ spec:
                       annotations:
                         additionalProperties:
                           type: string
-                        description: Annotations, except those of the operator.
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
                         maxProperties: 32
                         type: object
                       labels:
                         additionalProperties:
                           type: string
-                        description: Labels, except those of the operator.
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
                         maxProperties: 32
                         type: object
                     type: object
@@ -2521,24 +2574,24 @@ spec:
                 type: object
               replicas:
                 default: 3
-                description: 'Number of members: 1 (survives no failure), 3, 5 or
-                  7. Default 3.'
+                description: 'Number of members: 1 (no fault tolerance), 3, 5 or 7.
+                  Default 3.'
                 format: int32
                 maximum: 7
                 minimum: 1
                 type: integer
                 x-kubernetes-validations:
-                - message: 'replicas must be 1, 3, 5 or 7: an even number survives
-                    no more failures than the odd one below'
+                - message: 'replicas must be 1, 3, 5 or 7: an even number of members
+                    does not improve fault tolerance'
                   rule: self in [1, 3, 5, 7]
               resources:
-                description: 'CPU and memory of a member. Default: requests of 100m
-                  and 128Mi, and a memory limit of 1Gi, or of the request if that
-                  is higher.'
+                description: |-
+                  CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
+                  the memory request, whichever is higher.
                 nullable: true
                 properties:
                   limits:
-                    description: CPU and memory that a member cannot exceed.
+                    description: Maximum CPU and memory that a member may use.
                     nullable: true
                     properties:
                       cpu:
@@ -2577,14 +2630,13 @@ spec:
                     type: object
                 type: object
               restoreFrom:
-                description: A backup with which the cluster begins, in place of an
-                  empty state. It has an effect only as long as the cluster has no
-                  data.
+                description: A backup from which to initialize the cluster. Ignored
+                  if the cluster already has data.
                 nullable: true
                 properties:
                   identityRef:
-                    description: A Secret with the private key that opens the backup,
-                      as `xmpp backup key` wrote it.
+                    description: A Secret that contains the private key for decrypting
+                      the backup, as written by `xmpp backup key`.
                     nullable: true
                     properties:
                       key:
@@ -2613,7 +2665,8 @@ spec:
                     pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*\.backup$
                     type: string
                   passphraseRef:
-                    description: A Secret with the passphrase that opens the backup.
+                    description: A Secret that contains the passphrase for decrypting
+                      the backup.
                     nullable: true
                     properties:
                       key:
@@ -2634,7 +2687,7 @@ spec:
                     - name
                     type: object
                   s3:
-                    description: The bucket with the backup.
+                    description: The S3 bucket that contains the backup.
                     nullable: true
                     properties:
                       bucket:
@@ -2644,24 +2697,24 @@ spec:
                         pattern: ^[A-Za-z0-9._-]+$
                         type: string
                       ca:
-                        description: 'The CA of the store''s certificate. Default:
-                          the usual public ones.'
+                        description: 'The CA used to verify the certificate of the
+                          S3 endpoint. Default: the standard public CAs.'
                         nullable: true
                         properties:
                           configMapRef:
-                            description: The ConfigMap with the CAs.
+                            description: The ConfigMap that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2670,19 +2723,19 @@ spec:
                             - name
                             type: object
                           secretRef:
-                            description: The Secret with the CAs.
+                            description: The Secret that contains the CA certificates.
                             nullable: true
                             properties:
                               key:
-                                description: Key in the object. Its value may have
-                                  at most 65 536 bytes. Default `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
                                 pattern: ^[-._a-zA-Z0-9]+$
                                 type: string
                               name:
-                                description: Name of the object.
+                                description: Name of the Secret or ConfigMap.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2696,8 +2749,9 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, and `AWS_SESSION_TOKEN` if a backup needs one. Default, only for
-                          backups: the identity that the cloud gives to the service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
+                          `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
+                          service account in `podTemplate.spec.serviceAccountName`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -2709,8 +2763,8 @@ spec:
                         - name
                         type: object
                       endpoint:
-                        description: 'URL of the store, such as `https://s3.example.test:9000`.
-                          Default: that of AWS.'
+                        description: 'URL of the S3 endpoint, such as `https://s3.example.test:9000`.
+                          Default: the AWS endpoint.'
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -2719,14 +2773,14 @@ spec:
                       env:
                         additionalProperties:
                           type: string
-                        description: Further variables for `xmpp backup`, at most
-                          16, such as `HTTPS_PROXY` or `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
-                          Not for secrets.
+                        description: |-
+                          Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
+                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
-                        description: 'Folder in the bucket, such as `xmpp/calls`.
-                          Default: none.'
+                        description: 'Prefix of the object keys in the bucket, such
+                          as `xmpp/calls`. Default: none.'
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -2743,7 +2797,7 @@ spec:
                     - bucket
                     type: object
                   volume:
-                    description: The volume with the backup.
+                    description: The volume that contains the backup.
                     nullable: true
                     properties:
                       claimName:
@@ -2759,20 +2813,20 @@ spec:
                 x-kubernetes-validations:
                 - message: restoreFrom must have exactly one of volume and s3
                   rule: has(self.volume) != has(self.s3)
-                - message: restoreFrom must have exactly one of identityRef and passphraseRef,
-                    which opens the backup
+                - message: restoreFrom must have exactly one of identityRef and passphraseRef
+                    to decrypt the backup
                   rule: has(self.identityRef) != has(self.passphraseRef)
               roomServices:
                 description: |-
-                  Further domains of chat rooms, at most 32. A change replaces no pod. Deleting an entry takes its rooms out of service, if
-                  the operator created the service, and erases them after `erasureGracePeriodSeconds`.
+                  Additional chat room services, at most 32. Changes do not restart pods. If you delete the entry of a service
+                  that the operator created, its rooms are disabled immediately and erased after `erasureGracePeriodSeconds`.
                 items:
-                  description: A domain of chat rooms, and the rules for all rooms
-                    there.
+                  description: A chat room service and the settings that apply to
+                    all its rooms.
                   properties:
                     creators:
-                      description: 'Addresses, and domains of users, that may create
-                        rooms, at most 100. Default: everybody may.'
+                      description: Addresses and user domains that may create rooms,
+                        at most 100. By default, anyone can create rooms.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -2780,8 +2834,8 @@ spec:
                       maxItems: 100
                       type: array
                     defaults:
-                      description: Settings of new rooms that differ from the usual
-                        ones. Existing rooms keep theirs.
+                      description: Default settings for new rooms. Existing rooms
+                        are not affected.
                       nullable: true
                       properties:
                         allowInvites:
@@ -2790,40 +2844,42 @@ spec:
                           nullable: true
                           type: boolean
                         changeSubject:
-                          description: All who may speak may change the subject.
+                          description: Allows all occupants who can send messages
+                            to change the subject.
                           nullable: true
                           type: boolean
                         logged:
-                          description: Occupants are told that somebody logs the room.
+                          description: Notifies occupants that the room is publicly
+                            logged.
                           nullable: true
                           type: boolean
                         maxOccupants:
-                          description: Most occupants.
+                          description: Maximum number of occupants.
                           format: int32
                           maximum: 1000
                           minimum: 1
                           nullable: true
                           type: integer
                         membersOnly:
-                          description: Only members may enter.
+                          description: Only room members may join.
                           nullable: true
                           type: boolean
                         moderated:
-                          description: Only members may speak, and others whom a moderator
-                            lets speak.
+                          description: Only room members, and occupants granted voice
+                            by a moderator, may send messages.
                           nullable: true
                           type: boolean
                         nonAnonymous:
-                          description: All occupants see real addresses, and not only
-                            moderators.
+                          description: Shows real addresses to all occupants instead
+                            of only to moderators.
                           nullable: true
                           type: boolean
                         persistent:
-                          description: The room stays when it is empty.
+                          description: Keeps the room after the last occupant leaves.
                           nullable: true
                           type: boolean
                         public:
-                          description: It is in the list that everybody can read.
+                          description: Includes the room in the public room list.
                           nullable: true
                           type: boolean
                       type: object
@@ -2834,8 +2890,9 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     fixed:
-                      description: Fields of the owners' form that owners cannot change,
-                        each without `muc#roomconfig_`, such as `persistentroom`.
+                      description: |-
+                        Room configuration fields that owners cannot change, such as `persistentroom`. Omit the `muc#roomconfig_`
+                        prefix.
                       items:
                         maxLength: 32
                         minLength: 1
@@ -2843,7 +2900,8 @@ spec:
                       maxItems: 32
                       type: array
                     owners:
-                      description: Addresses that own all rooms, at most 100.
+                      description: Addresses that have owner permissions in every
+                        room, at most 100.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -2851,8 +2909,9 @@ spec:
                       maxItems: 100
                       type: array
                     senders:
-                      description: 'Addresses and domains that may use the service
-                        beside these owners, at most 100. Default: everybody may.'
+                      description: |-
+                        Addresses and domains that may use the service in addition to `owners`, at most 100. By default, anyone can
+                        use the service.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -2860,13 +2919,13 @@ spec:
                       maxItems: 100
                       type: array
                     unlocked:
-                      description: A new room is open before its owner has configured
-                        it. Default false.
+                      description: Allows users to join a new room before its owner
+                        has configured it. Default false.
                       type: boolean
                     wildcard:
-                      description: 'Domains of tenants, with `*` for one inner label:
-                        `conference.*.example.test`. Each tenant has rooms of its
-                        own.'
+                      description: |-
+                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches one inner DNS label. Each
+                        tenant has separate rooms.
                       maxLength: 253
                       nullable: true
                       pattern: ^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$
@@ -2880,13 +2939,13 @@ spec:
                 - domain
                 x-kubernetes-list-type: map
               rooms:
-                description: Chat rooms. Without this field, the operator leaves them
-                  as they are.
+                description: The chat room service. If this field is not set, the
+                  operator does not change the service.
                 nullable: true
                 properties:
                   creators:
-                    description: 'Addresses that may create rooms, at most 100. Default:
-                      everybody may.'
+                    description: Addresses that may create rooms, at most 100. By
+                      default, anyone can create rooms.
                     items:
                       maxLength: 1023
                       minLength: 1
@@ -2894,19 +2953,20 @@ spec:
                     maxItems: 100
                     type: array
                   domain:
-                    description: 'Domain of the rooms. If it changes, all rooms end.
-                      Default: `conference.` and the XMPP domain.'
+                    description: 'Domain of the room service. Changing it closes all
+                      existing rooms. Default: `conference.<XMPP domain>`.'
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   enabled:
-                    description: Offers chat rooms. `false` ends all rooms, also the
-                      persistent ones.
+                    description: Enables chat rooms. Setting it to `false` closes
+                      all rooms, including persistent rooms.
                     type: boolean
                   owners:
-                    description: Addresses that own all rooms, at most 100.
+                    description: Addresses that have owner permissions in every room,
+                      at most 100.
                     items:
                       maxLength: 1023
                       minLength: 1
@@ -2917,7 +2977,7 @@ spec:
                 - enabled
                 type: object
               serviceTemplate:
-                description: Additions to the Services of the cluster.
+                description: Additional labels and annotations for the cluster's Services.
                 nullable: true
                 properties:
                   metadata:
@@ -2927,25 +2987,28 @@ spec:
                       annotations:
                         additionalProperties:
                           type: string
-                        description: Annotations, except those of the operator.
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
                         maxProperties: 32
                         type: object
                       labels:
                         additionalProperties:
                           type: string
-                        description: Labels, except those of the operator.
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
                         maxProperties: 32
                         type: object
                     type: object
                 type: object
               storage:
-                description: The members' volumes.
+                description: The persistent volumes of the members.
                 nullable: true
                 properties:
                   size:
                     description: |-
-                      Size of each volume, at least `64Mi`. Volumes grow if the storage class allows that, and never shrink; the condition
-                      `VolumesReady` reports a size that has not taken effect. Default `1Gi`, and `10Gi` with `chat`.
+                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
+                      shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
+                      `chat`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -2955,9 +3018,9 @@ spec:
                     - message: storage.size must be at least 64Mi
                       rule: quantity(self).compareTo(quantity('64Mi')) >= 0
                   storageClassName:
-                    description: 'Storage class of new volumes. Existing ones keep
-                      their class until you have them replaced. Default: the default
-                      class of the Kubernetes cluster.'
+                    description: |-
+                      Storage class for new volumes. Existing volumes keep their class until you replace them. Default: the
+                      default class of the Kubernetes cluster.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2971,30 +3034,32 @@ spec:
                     type: string
                 type: object
               tls:
-                description: 'The certificate that members present to bridges and
-                  clients. Default: the operator makes a CA and issues one.'
+                description: |-
+                  The certificate that members present to bridges and clients. By default, the operator creates a CA and
+                  issues the certificate.
                 nullable: true
                 properties:
                   bridgeCA:
                     description: |-
-                      Requires a certificate of every bridge, in addition to its secret. It must be for the bridge's address and issued by one of
-                      these CAs. Changed CAs are used without a restart. Default: bridges need no certificate.
+                      Requires every bridge to present a client certificate in addition to its secret. The certificate must be
+                      valid for the bridge's address and issued by one of these CAs. CA changes take effect without a restart. By
+                      default, no client certificate is required.
                     nullable: true
                     properties:
                       configMapRef:
-                        description: The ConfigMap with the CAs.
+                        description: The ConfigMap that contains the CA certificates.
                         nullable: true
                         properties:
                           key:
-                            description: Key in the object. Its value may have at
-                              most 65 536 bytes. Default `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
                             pattern: ^[-._a-zA-Z0-9]+$
                             type: string
                           name:
-                            description: Name of the object.
+                            description: Name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -3003,19 +3068,19 @@ spec:
                         - name
                         type: object
                       secretRef:
-                        description: The Secret with the CAs.
+                        description: The Secret that contains the CA certificates.
                         nullable: true
                         properties:
                           key:
-                            description: Key in the object. Its value may have at
-                              most 65 536 bytes. Default `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
                             pattern: ^[-._a-zA-Z0-9]+$
                             type: string
                           name:
-                            description: Name of the object.
+                            description: Name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -3028,30 +3093,31 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   generated:
-                    description: The operator makes a CA, issues the certificate and
-                      renews it.
+                    description: The operator creates a CA, and issues and renews
+                      the certificate.
                     nullable: true
                     type: object
                   issuerRef:
-                    description: The certificate is issued and renewed by cert-manager.
-                      The operator makes a Certificate for the XMPP domain.
+                    description: |-
+                      The cert-manager issuer that issues and renews the certificate. The operator creates a Certificate resource
+                      for the XMPP domain.
                     nullable: true
                     properties:
                       group:
-                        description: Its API group. Default `cert-manager.io`.
+                        description: API group of the issuer. Default `cert-manager.io`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         type: string
                       kind:
-                        description: 'Its kind: `Issuer` (default), `ClusterIssuer`,
-                          or that of another issuer.'
+                        description: 'Kind of the issuer: `Issuer` (default), `ClusterIssuer`,
+                          or the kind of an external issuer.'
                         maxLength: 63
                         minLength: 1
                         nullable: true
                         type: string
                       name:
-                        description: Its name.
+                        description: Name of the issuer.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -3060,8 +3126,9 @@ spec:
                     type: object
                   secretRef:
                     description: |-
-                      The certificate comes from a Secret of type `kubernetes.io/tls`, such as cert-manager writes. Its keys are `tls.crt`,
-                      `tls.key` and `ca.crt`; the latter is copied into the Secrets of bridges. A new certificate is used without a restart.
+                      A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for example from
+                      cert-manager. The operator copies `ca.crt` into each bridge's Secret. A new certificate takes effect without
+                      a restart.
                     nullable: true
                     properties:
                       name:
@@ -3079,36 +3146,36 @@ spec:
                   rule: '(has(self.generated) ? 1 : 0) + (has(self.secretRef) ? 1
                     : 0) + (has(self.issuerRef) ? 1 : 0) == 1'
               updatePolicy:
-                description: When members take over what a new operator would change
-                  about their pods.
+                description: Controls when pod changes from an operator upgrade are
+                  applied.
                 enum:
                 - OnRequest
                 - Automatic
                 nullable: true
                 type: string
               updateWindow:
-                description: 'When a cluster with `updatePolicy: Automatic` may begin
-                  an update. Default: at any time.'
+                description: 'The maintenance window in which updates may start with
+                  `updatePolicy: Automatic`. Default: any time.'
                 nullable: true
                 properties:
                   days:
-                    description: 'Days of the week, as in a CronJob, such as `Sat,Sun`
-                      or `1-5`. Default: all.'
+                    description: 'Days of the week in cron format, such as `Sat,Sun`
+                      or `1-5`. Default: every day.'
                     maxLength: 64
                     minLength: 1
                     nullable: true
                     pattern: ^(\*|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?(,([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)*)$
                     type: string
                   hours:
-                    description: 'Hours of the day, as in a CronJob: `2-4` is from
-                      two o''clock until shortly before five. Default: all.'
+                    description: 'Hours of the day in cron format. For example, `2-4`
+                      means 02:00 to 04:59. Default: all hours.'
                     maxLength: 100
                     minLength: 1
                     nullable: true
                     pattern: ^(\*|[0-9]{1,2}(-[0-9]{1,2})?(,[0-9]{1,2}(-[0-9]{1,2})?)*)$
                     type: string
                   timeZone:
-                    description: Time zone of days and hours, such as `Europe/Oslo`.
+                    description: Time zone for `days` and `hours`, such as `Europe/Oslo`.
                       Default `Etc/UTC`.
                     maxLength: 100
                     minLength: 1
@@ -3116,6 +3183,61 @@ spec:
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
                 type: object
+              web:
+                description: |-
+                  Enables the web pages, which `kubectl xmpp web` opens. They listen only on the loopback address of each pod. Adding or removing
+                  this field restarts the pods one at a time; changing accounts does not. Default: disabled.
+                nullable: true
+                properties:
+                  adminsFrom:
+                    description: Accounts that can view all pages, change users, rooms
+                      and domains, and download backups.
+                    nullable: true
+                    properties:
+                      secretRef:
+                        description: |-
+                          A Secret in which each key is an account name and each value is a password of 8 to 1024 bytes. Deleting a key removes the
+                          account. A cluster can have a maximum of 100 web accounts.
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
+                  readOnlyFrom:
+                    description: Accounts that can view the pages but cannot change
+                      the cluster.
+                    nullable: true
+                    properties:
+                      secretRef:
+                        description: |-
+                          A Secret in which each key is an account name and each value is a password of 8 to 1024 bytes. Deleting a key removes the
+                          account. A cluster can have a maximum of 100 web accounts.
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: 'web requires accounts: set adminsFrom, readOnlyFrom or
+                    both'
+                  rule: has(self.adminsFrom) || has(self.readOnlyFrom)
             required:
             - domain
             type: object
@@ -3133,8 +3255,9 @@ spec:
             default:
               conditions:
               - lastTransitionTime: "1970-01-01T00:00:00Z"
-                message: 'no operator has observed this resource: check that one runs,
-                  and that the value watchNamespaces of its chart contains this namespace'
+                message: 'no operator has observed this resource: check that the operator
+                  is running and that its Helm value watchNamespaces includes this
+                  namespace'
                 reason: NotServed
                 status: Unknown
                 type: Ready
@@ -3146,64 +3269,70 @@ spec:
                 nullable: true
                 properties:
                   lastResult:
-                    description: 'What became of it: `Succeeded` or `Failed`.'
+                    description: 'Result of the last backup attempt: `Succeeded` or
+                      `Failed`.'
                     nullable: true
                     type: string
                   lastSuccessTime:
-                    description: End of the last successful attempt.
+                    description: Completion time of the last successful backup.
                     nullable: true
                     type: string
                   lastTime:
-                    description: End of the last attempt.
+                    description: Completion time of the last backup attempt.
                     nullable: true
                     type: string
                 type: object
               bridges:
                 description: The bridges, sorted by name.
                 items:
-                  description: A bridge.
+                  description: Status of a bridge.
                   properties:
                     connections:
-                      description: Number of its connections, if it is shared.
+                      description: Number of connections of a shared bridge.
                       format: int32
                       nullable: true
                       type: integer
                     lastError:
-                      description: Why it cannot connect, and what to do.
+                      description: The reason the bridge cannot connect, and how to
+                        fix it.
                       nullable: true
                       type: string
                     name:
                       default: ""
-                      description: Its name.
+                      description: Name of the bridge.
                       type: string
                     registeredOn:
-                      description: The member to which it is connected. If the bridge
-                        is shared, the member of its oldest connection.
+                      description: |-
+                        The member to which the bridge is connected. For a shared bridge, this is the member with the oldest
+                        connection.
                       nullable: true
                       type: string
                     rotatingSince:
-                      description: Time since when the cluster accepts both the old
-                        and the new secret. It does so for ten minutes.
+                      description: |-
+                        Start time of the current secret rotation. The cluster accepts both the old and the new secret for ten
+                        minutes.
                       nullable: true
                       type: string
                     secretGeneration:
-                      description: Generation of its newest secret in the cluster.
+                      description: Generation of the bridge's newest secret in the
+                        cluster.
                       format: int64
                       nullable: true
                       type: integer
                     secretName:
                       default: ""
-                      description: Name of the Secret with its secret.
+                      description: Name of the Secret that contains the bridge's shared
+                        secret.
                       type: string
                     since:
-                      description: Time at which it connected.
+                      description: Time at which the bridge connected.
                       nullable: true
                       type: string
                     state:
                       default: ""
                       description: |-
-                        `Registered` (connected), `Detached` (disconnected, and its stanzas wait), `Absent` (disconnected), or `Pending` (the cluster does
-                        not know it yet).
+                        `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
+                        (disconnected), or `Pending` (not yet added to the cluster).
                       type: string
                   type: object
                 type: array
@@ -3211,7 +3340,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               clusterId:
-                description: Id of the cluster, which never changes.
+                description: ID of the cluster. It never changes.
                 nullable: true
                 type: string
               conditions:
@@ -3257,24 +3386,24 @@ spec:
               dns:
                 default:
                   srv: ""
-                description: DNS records by which bridges find the members.
+                description: DNS records that bridges use to discover the members.
                 properties:
                   srv:
                     default: ""
-                    description: Owner name of the SRV records inside the Kubernetes
+                    description: DNS name of the SRV records inside the Kubernetes
                       cluster.
                     type: string
                   zone:
                     description: |-
-                      Lines for the DNS zone of the XMPP domain. Bridges that know only the domain need them. Without `spec.expose` they lead to names
-                      that only the name servers of the Kubernetes cluster know.
+                      Records to add to the DNS zone of the XMPP domain. They are required for bridges that are configured with
+                      only the domain. Without `spec.expose`, their targets resolve only inside the Kubernetes cluster.
                     items:
                       type: string
                     type: array
                 type: object
               jitsi:
-                description: Jitsi Meet, if `spec.jitsi` is set and the cluster serves
-                  it.
+                description: Status of Jitsi Meet. Present after `spec.jitsi` has
+                  been applied.
                 nullable: true
                 properties:
                   domain:
@@ -3301,15 +3430,16 @@ spec:
                 type: string
               level:
                 description: |-
-                  The level of the cluster: which rules and data formats are in force. It rises when all members support the next one, and then they
-                  cannot go back to a release that does not.
+                  The cluster level, which determines the features and data formats in use. The level is raised when all
+                  members support the next level. After that, members cannot be downgraded to a release that lacks support for
+                  it.
                 format: int32
                 nullable: true
                 type: integer
               members:
                 description: The members, in the order of their ordinals.
                 items:
-                  description: A member.
+                  description: Status of a member.
                   properties:
                     address:
                       description: Address for bridges outside the Kubernetes network,
@@ -3318,34 +3448,34 @@ spec:
                       type: string
                     caughtUp:
                       default: false
-                      description: Whether its log is complete but for the latest
-                        entries, according to the leader.
+                      description: Whether the member has caught up with the leader's
+                        log, as reported by the leader.
                       type: boolean
                     certificateSerial:
-                      description: Serial number of the certificate that it presents
-                        to bridges and clients.
+                      description: Serial number of the certificate that the member
+                        presents to bridges and clients.
                       nullable: true
                       type: string
                     id:
-                      description: Its Raft identity, 16 hexadecimal digits. Absent
-                        if the member does not answer.
+                      description: Raft node ID, as 16 hexadecimal digits. Absent
+                        if the member is unreachable.
                       nullable: true
                       type: string
                     message:
-                      description: Why it is not ready.
+                      description: The reason the member is not ready.
                       nullable: true
                       type: string
                     name:
                       default: ""
-                      description: Name of its pod.
+                      description: Name of the member's pod.
                       type: string
                     peerCertificateSerial:
-                      description: Serial number of its internal certificate.
+                      description: Serial number of the member's internal certificate.
                       nullable: true
                       type: string
                     ready:
                       default: false
-                      description: Whether it accepts stanzas.
+                      description: Whether the member accepts stanzas.
                       type: boolean
                     role:
                       default: ""
@@ -3353,7 +3483,7 @@ spec:
                         `Uninitialized`, or `Unreachable`.'
                       type: string
                     version:
-                      description: Version of its software.
+                      description: Software version of the member.
                       nullable: true
                       type: string
                   type: object
@@ -3362,32 +3492,32 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: Generation of the spec to which this status belongs.
+                description: The generation of the spec that this status describes.
                 format: int64
                 nullable: true
                 type: integer
               plan:
-                description: The next step of the operator, or what it waits for.
+                description: The operator's next step, or the reason it is waiting.
                 nullable: true
                 properties:
                   message:
                     default: ""
-                    description: Why the step is due, or what the operator waits for.
+                    description: The reason for the step, or for waiting.
                     type: string
                   step:
                     default: ""
-                    description: The step, or `Wait`.
+                    description: Name of the step, or `Wait`.
                     type: string
                 type: object
               registered:
                 default: ""
-                description: Number of connected bridges, and number of bridges in
-                  the spec, such as `2/2`.
+                description: Number of connected bridges out of the number in the
+                  spec, such as `2/2`.
                 type: string
               replicas:
                 default: 0
-                description: Number of pods that there should be now. It differs from
-                  `spec.replicas` while members join or leave.
+                description: Current desired number of pods. It differs from `spec.replicas`
+                  while members join or leave.
                 format: int32
                 type: integer
               selector:
@@ -3396,8 +3526,8 @@ spec:
                 type: string
               votes:
                 default: ""
-                description: Number of ready members that vote, and number of wanted
-                  members, such as `3/3`.
+                description: Number of ready voting members out of the desired number,
+                  such as `3/3`.
                 type: string
             type: object
         required:
@@ -3405,8 +3535,8 @@ spec:
         title: XmppCluster
         type: object
         x-kubernetes-validations:
-        - message: metadata.name must have at most 40 characters, as names of pods
-            and labels are made of it
+        - message: metadata.name must have at most 40 characters, because it is used
+            in pod names and labels
           rule: self.metadata.name.size() <= 40
         - message: metadata.name must begin with a letter, as it becomes the name
             of a Service
