@@ -43,6 +43,8 @@ def test_cannot_be_interrupted():
     time.sleep(600)
 
 def test_last(record_property):
+    with open("children", "a") as file:
+        print(subprocess.Popen(["sleep", "100"]).pid, file=file)
     record_property("second_try", "a reason")
 """
 CONFTEST = """
@@ -97,5 +99,6 @@ def test_a_test_that_blocks_fails_and_the_next_one_runs(tmp_path: Path) -> None:
     ]:
         assert done.stdout.count(f"\n{outcome} test_hangs.py::test_{test}") == 1, done.stdout
     assert "in test_cannot_be_interrupted" in done.stderr, done
-    (child,) = (tmp_path / "children").read_text().split()
-    wait_until(lambda: not Path(f"/proc/{child}/exe").exists(), "the process that the test has left behind is killed")
+    children = (tmp_path / "children").read_text().split()
+    assert len(children) == 2
+    wait_until(lambda: not any(Path(f"/proc/{it}/exe").exists() for it in children), "the processes that tests have left behind are killed")

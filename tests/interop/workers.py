@@ -29,10 +29,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
 
 
-def pytest_testnodedown(node: WorkerController, error: object) -> None:
-    """Kills the processes that a crashed worker has started. They have inherited the IDs of this run and of that worker."""
-    if not error:
-        return
+def pytest_testnodedown(node: WorkerController) -> None:
+    """Kills the processes that a worker has left behind. They have inherited the IDs of this run and of that worker."""
     ids = {f"PYTEST_XDIST_TESTRUNUID={node.workerinput['testrunuid']}", f"PYTEST_XDIST_WORKER={node.workerinput['workerid']}"}
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
