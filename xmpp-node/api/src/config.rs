@@ -55,30 +55,30 @@ use crate::time::duration_text;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// Which node this is and where it keeps its state.
+    /// The node's name and data directory.
     pub node: Node,
-    /// What is served.
+    /// The XMPP domain and additional IP addresses.
     pub xmpp: Xmpp,
-    /// Where components (Call Bridges) connect.
+    /// The listener for components (Call Bridges).
     pub component: Component,
-    /// Where clients connect; absent: nowhere.
+    /// The listeners for clients; disabled if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Clients>,
-    /// Where other nodes connect.
+    /// The listener for other nodes.
     pub peer: Peer,
-    /// Where the operator and the command line connect.
+    /// The admin API, used by the operator and the command line.
     #[serde(default)]
     pub admin: Admin,
-    /// Where health and metrics are read.
+    /// The listener for health checks and metrics.
     #[serde(default)]
     pub metrics: Metrics,
-    /// Where the node serves its web pages.
+    /// The listener for the web pages.
     #[serde(default)]
     pub web: Web,
     /// Which cluster this node belongs to.
     #[serde(default)]
     pub cluster: Cluster,
-    /// Where the embedded store is.
+    /// The location of the embedded store.
     #[serde(default, skip_serializing_if = "Store::is_default")]
     pub store: Store,
     /// Limits.
@@ -87,12 +87,12 @@ pub struct Config {
     /// Timeouts.
     #[serde(default)]
     pub timing: Timing,
-    /// Servers that help clients to reach each other.
+    /// STUN and TURN servers for clients.
     #[serde(default, rename = "relay", skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<Relay>,
 }
 
-/// `[node]`: which node this is.
+/// `[node]`: the node's name and data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
@@ -105,7 +105,7 @@ pub struct Node {
     pub dir: PathBuf,
 }
 
-/// `[xmpp]`: what is served.
+/// `[xmpp]`: the XMPP domain and additional IP addresses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Xmpp {
@@ -205,8 +205,8 @@ pub struct Clients {
     )]
     pub keepalive: Option<Duration>,
     /// Resumption timeout (XEP-0198) for a client that does not request a specific timeout. Default
-    /// `timing.detach_timeout`; 1s to 24h, and at least `timing.quorum_grace`. If neither key is set, the session waits
-    /// 10m after its node has failed.
+    /// `timing.detach_timeout`; 1s to 24h, and at least `timing.quorum_grace`. If neither key is set, the timeout is
+    /// 10m after a node failure.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
@@ -248,16 +248,16 @@ pub struct Clients {
     pub token: Option<Token>,
 }
 
-/// What happens when a stream asks for a resource that another stream uses.
+/// The action when a stream requests a resource that is in use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum OnConflict {
-    /// The older stream ends with `conflict`.
+    /// The older stream is closed with `conflict`.
     #[default]
     Replace,
-    /// The newer one gets no resource.
+    /// The request of the newer stream is rejected.
     Refuse,
-    /// The newer one gets another resource.
+    /// The newer stream is assigned a different resource.
     Rename,
 }
 
@@ -319,7 +319,7 @@ pub struct Peer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
     /// PEM file with the certificates of the other nodes. Each is trusted until it expires, regardless of its issuer.
-    /// Listing a CA does not by itself make the certificates that it issued trusted. Requires `admin.listen = "off"`.
+    /// Listing a CA is not sufficient to trust the certificates that it issued. Requires `admin.listen = "off"`.
     /// Default none. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<PathBuf>,
@@ -372,7 +372,7 @@ impl Default for Metrics {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Web {
-    /// Address and port of the listener, or `"off"`; a loopback address, unless `certificate` is given. Default
+    /// Address and port of the listener, or `"off"`. Must be a loopback address unless `certificate` is set. Default
     /// `127.0.0.1:8445`.
     #[serde(with = "listen_or_off")]
     pub listen: Option<SocketAddr>,
@@ -384,7 +384,7 @@ pub struct Web {
     /// changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// File with the users who may log in, written by `xmpp web add`; it may be missing. Default `web-passwords` in
+    /// Optional file with the web accounts, written by `xmpp web add`. Default `web-passwords` in
     /// `node.dir`. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub passwords: Option<PathBuf>,
@@ -405,8 +405,8 @@ impl Default for Web {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cluster {
-    /// Cluster id that this node expects: 1 to 64 bytes of letters, digits, `-`, `_` and `.`. A node refuses to
-    /// initialise or join a cluster of another id. Default none: the node permanently adopts the ID of its first
+    /// Cluster ID that this node expects: 1 to 64 bytes of letters, digits, `-`, `_` and `.`. A node does not
+    /// initialise or join a cluster with a different ID. Default none: the node permanently adopts the ID of its first
     /// cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
@@ -436,7 +436,7 @@ const fn peer_listen() -> SocketAddr {
     any(7222)
 }
 
-/// A listener that can be switched off by the word `off`, as TOML has no null.
+/// A listener that the value `off` disables, because TOML has no null.
 mod listen_or_off {
     use super::SocketAddr;
     use serde::de::Error as _;

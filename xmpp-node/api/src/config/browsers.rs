@@ -121,7 +121,7 @@ impl Transport {
 }
 
 impl Relay {
-    /// The port that clients are told.
+    /// The port announced to clients.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port.unwrap_or(match self.kind {
@@ -130,7 +130,7 @@ impl Relay {
         })
     }
 
-    /// The protocol that clients are told.
+    /// The protocol announced to clients.
     #[must_use]
     pub fn transport(&self) -> Transport {
         self.transport.unwrap_or(match self.kind {
@@ -139,7 +139,7 @@ impl Relay {
         })
     }
 
-    /// What is wrong with it: key and reason.
+    /// The validation errors, as key and reason.
     pub(super) fn faults(&self) -> Vec<(&'static str, String)> {
         let mut faults = Vec::new();
         let address = self.host.parse::<std::net::IpAddr>().is_ok();
@@ -163,14 +163,14 @@ impl Relay {
 }
 
 impl Clients {
-    /// Temporary users whose clients may come from one address.
+    /// Maximum number of temporary users per IP address.
     #[must_use]
     pub fn anonymous_of_address(&self) -> u32 {
         let half = self.anonymous_users.div_ceil(2);
         self.anonymous_per_address.unwrap_or(half)
     }
 
-    /// What is wrong with the keys for web apps: key and reason.
+    /// The validation errors of the keys for web apps, as key and reason.
     pub(super) fn web_faults(&self) -> Vec<(&'static str, String)> {
         let mut faults = Vec::new();
         for (key, value) in [
@@ -202,7 +202,7 @@ impl Clients {
 }
 
 impl Token {
-    /// The same settings as those of a domain, but for `issuer` and `audience`. Keys in a file are left empty.
+    /// Converts to a domain's token settings, without `issuer` and `audience`. File-based keys are left empty.
     #[must_use]
     pub fn rules(&self) -> Tokens {
         let keys = match (&self.jwks_url, &self.key_server) {
@@ -219,7 +219,7 @@ impl Token {
         }
     }
 
-    /// What is wrong with it.
+    /// The validation error, if any.
     fn fault(&self) -> Option<String> {
         let files = self.key.iter().chain(&self.jwks).count();
         match files + self.jwks_url.iter().chain(&self.key_server).count() {
@@ -232,7 +232,7 @@ impl Token {
     }
 }
 
-/// What is wrong with an origin of web pages, as browsers send it: scheme, host and, if it is not the usual one, port.
+/// Validates a web origin in the form that browsers send: scheme, host and, unless it is the default, port.
 fn origin_fault(origin: &str) -> Option<&'static str> {
     let host = origin
         .strip_prefix("https://")
@@ -251,11 +251,11 @@ const fn usual_ttl() -> Duration {
     Duration::from_secs(24 * 3_600)
 }
 
-/// More than any installation has; a longer list is a mistake.
+/// Maximum number of relays; a longer list indicates a mistake.
 pub(super) const MAX_RELAYS: usize = 16;
-/// The same for origins.
+/// Maximum number of origins.
 const MAX_ORIGINS: usize = 64;
-/// The most temporary users.
+/// Maximum number of temporary users.
 const MAX_ANONYMOUS: u32 = 100_000;
 
 #[cfg(test)]

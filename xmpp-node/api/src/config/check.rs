@@ -11,19 +11,19 @@ use super::proxies::networks_fault;
 use super::{Config, Limits, Peer, Timing};
 use crate::time::duration_text;
 
-/// One fault in a configuration file.
+/// An error in a configuration file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fault {
     /// The key, with its section: `limits.max_depth`.
     pub key: String,
-    /// What is wrong with the value, and which values are accepted.
+    /// Why the value is invalid, and which values are accepted.
     pub reason: String,
-    /// Whether it passes by itself, as that of a certificate that is not valid yet.
+    /// Whether the error is transient, such as a certificate that is not valid yet.
     pub passes: bool,
 }
 
 impl Fault {
-    /// Makes the fault of a `key`, written with its section.
+    /// Creates an error for `key`, which includes the section.
     #[must_use]
     pub fn new(key: impl Into<String>, reason: impl Into<String>) -> Self {
         Self {
@@ -33,7 +33,7 @@ impl Fault {
         }
     }
 
-    /// The same fault, which passes by itself.
+    /// Marks the error as transient.
     #[must_use]
     pub fn passing(self) -> Self {
         Self {
@@ -79,7 +79,7 @@ pub fn bounds() -> Vec<Bounds> {
 }
 
 impl Config {
-    /// All faults of the values, in the order of the file.
+    /// All validation errors, in file order.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
         let mut faults = Vec::new();
@@ -200,7 +200,7 @@ impl Config {
         faults
     }
 
-    /// One file says which peers are trusted. Only certificates of a CA carry roles, which the admin port needs.
+    /// One file defines the trusted peers. Only CA-issued certificates contain roles, which the admin port requires.
     fn check_trust(&self, note: &mut impl FnMut(&str, Option<&str>)) {
         let Peer {
             ca,
@@ -239,7 +239,7 @@ impl Config {
         );
     }
 
-    /// Two listeners cannot have one address. Port 0 (any free port) never collides.
+    /// Two listeners cannot share an address. Port 0 (any free port) never collides.
     fn check_listeners(&self, note: &mut impl FnMut(&str, Option<&str>)) {
         let clients = self.clients.as_ref().map_or([None; 4], |clients| {
             [
@@ -286,7 +286,7 @@ impl Config {
     }
 }
 
-/// What is wrong with the name of a node, if anything; see [`super::Node::name`].
+/// Validates a node name; see [`super::Node::name`].
 #[must_use]
 pub fn name_fault(name: &str) -> Option<&'static str> {
     let allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit();
@@ -297,15 +297,15 @@ pub fn name_fault(name: &str) -> Option<&'static str> {
     (!good).then_some("must be 1 to 63 bytes of a-z, 0-9, '-' and '.', beginning and ending with a letter or digit")
 }
 
-/// What is wrong with an XMPP domain, if anything; see [`super::Xmpp::domain`].
+/// Validates an XMPP domain; see [`super::Xmpp::domain`].
 #[must_use]
 pub fn served_domain_fault(domain: &str) -> Option<&'static str> {
     let international = domain.split('.').find_map(international_fault);
     international.or_else(|| domain_fault(domain))
 }
 
-/// What is wrong with a label of a served domain, if it is an internationalised one. XMPP addresses write such a label
-/// in another form (RFC 7622, 3.2), which the configuration does not take.
+/// Rejects an internationalised label in a served domain. XMPP addresses represent such a label
+/// in a different form (RFC 7622, 3.2), which the configuration does not accept.
 #[must_use]
 pub fn international_fault(label: &str) -> Option<&'static str> {
     (!label.is_ascii() || label.starts_with("xn--")).then_some(
@@ -313,7 +313,7 @@ pub fn international_fault(label: &str) -> Option<&'static str> {
     )
 }
 
-/// What is wrong with a DNS name, if anything.
+/// Validates a DNS name.
 #[must_use]
 pub fn domain_fault(domain: &str) -> Option<&'static str> {
     let label = |label: &str| {
@@ -334,7 +334,7 @@ pub fn domain_fault(domain: &str) -> Option<&'static str> {
         .then_some("must be a DNS name, not an IP address")
 }
 
-/// What is wrong with a cluster id, if anything; see [`super::Cluster::id`].
+/// Validates a cluster ID; see [`super::Cluster::id`].
 #[must_use]
 pub fn cluster_id_fault(id: &str) -> Option<&'static str> {
     let good = (1..=64).contains(&id.len())
@@ -386,7 +386,7 @@ impl Range {
         ))
     }
 
-    /// A value as the file writes it.
+    /// Formats a value in the syntax of the configuration file.
     fn text(&self, value: u64) -> String {
         match self.time {
             true => duration_text::format(Duration::from_millis(value)),
@@ -403,13 +403,13 @@ macro_rules! ranges {
 }
 pub(super) use ranges;
 
-/// The length of a DNS label, since the name becomes one in the DNS of a Kubernetes cluster.
+/// The maximum length of a DNS label, because Kubernetes uses the name as a label.
 const MAX_NAME_BYTES: usize = 63;
 
-/// More interfaces than a server has.
+/// Maximum number of additional addresses; sufficient for all interfaces of a server.
 const MAX_ADDRESSES: usize = 16;
 
-/// More than any group has members; a longer list is a mistake.
+/// Maximum number of seeds; a longer list indicates a mistake.
 const MAX_SEEDS: usize = 16;
 
 /// Enough for several names of each node.

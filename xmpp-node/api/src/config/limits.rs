@@ -15,7 +15,7 @@ pub const MOST_STANZA_BYTES: usize = 1 << 20;
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
     /// Maximum size of a stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1 048 576. A larger one
-    /// ends its stream with `policy-violation`.
+    /// closes the stream with `policy-violation`.
     pub max_stanza_bytes: usize,
     /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
@@ -34,8 +34,8 @@ pub struct Limits {
     /// are closed. 0 means 256 for bridges and no limit for waiting clients. Default 0; 0 to 1 000 000.
     #[serde(skip_serializing_if = "is_unset")]
     pub unauthenticated_per_address: usize,
-    /// Failed handshakes for one bridge from one IP address, after which the address must wait for
-    /// `timing.handshake_backoff`, and twice as long after each further failure. An attempt that comes too early gets
+    /// Number of failed handshakes per bridge and IP address that triggers a backoff. The backoff starts at
+    /// `timing.handshake_backoff` and doubles with each additional failure. Attempts during the backoff are rejected with
     /// `policy-violation`. Default 5; 1 to 1 000.
     pub failed_handshakes: usize,
     /// Maximum number of failed handshakes per IP address, over all bridges. Above it, bridges that have never
@@ -45,7 +45,7 @@ pub struct Limits {
     /// Maximum number of failed handshakes per bridge, over all addresses. Above it, the backoff for an address starts
     /// at its first failure. Addresses without failures are never delayed. Default 20; 1 to 1 000 000.
     pub failed_handshakes_per_bridge: usize,
-    /// Time within which a new connection must authenticate, including TLS. The time in the queues of the node does not
+    /// Timeout for authenticating a new connection, including the TLS handshake. Time spent in the node's queues does not
     /// count. Default 10s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_timeout: Duration,
@@ -99,11 +99,11 @@ fn is_unset(limit: &usize) -> bool {
 }
 
 impl Limits {
-    /// Bridges from one address that authenticate at once, if `unauthenticated_per_address` is 0.
+    /// Maximum number of concurrent bridge authentications per address, if `unauthenticated_per_address` is 0.
     pub const BRIDGES_OF_ADDRESS: usize = 256;
 
-    /// The streams that one address may have. Without a setting, all clients of a failed node fit in through one proxy,
-    /// and others still find room.
+    /// Maximum number of streams per address. The default lets all clients of a failed node reconnect through one proxy,
+    /// and leaves capacity for other clients.
     #[must_use]
     pub fn connections_of_address(&self) -> usize {
         match self.connections_per_address {
@@ -149,7 +149,7 @@ impl Limits {
         }
     }
 
-    /// The values that are out of bounds, or do not fit together.
+    /// The values that are out of range or conflict with each other.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
         let ranges = self

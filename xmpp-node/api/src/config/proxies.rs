@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Clients;
 
-/// More networks than a large provider of proxies publishes.
+/// Maximum number of networks; sufficient for the list of a large proxy provider.
 const MAX_NETWORKS: usize = 256;
 
 /// An IP address, or a network such as `192.0.2.0/24`.
@@ -18,7 +18,7 @@ const MAX_NETWORKS: usize = 256;
 pub struct Network(IpNet);
 
 impl Network {
-    /// Whether an address is in the network, also if a socket for both families shows it as IPv6.
+    /// Whether an address is in the network, even if a dual-stack socket reports it as IPv6.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
         self.0.contains(&address.to_canonical())
@@ -74,7 +74,7 @@ pub enum Listener {
 }
 
 impl Clients {
-    /// What is wrong with the keys for proxies: key and reason.
+    /// The validation errors of the proxy keys, as key and reason.
     pub(super) fn proxy_faults(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let alone = self.trusted_proxies.is_empty();
         let rules = [
@@ -97,7 +97,7 @@ impl Clients {
     }
 }
 
-/// What is wrong with a list of trusted proxies.
+/// Validates a list of trusted proxies.
 pub(super) fn networks_fault(networks: &[Network]) -> Option<&'static str> {
     (networks.len() > MAX_NETWORKS).then_some("must not be more than 256 addresses and networks")
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Store {
-    /// A directory that exists, such as a second volume. An existing store moves there at the next start. Default `node.dir`.
+    /// Directory for the store, such as a second volume; must exist. The store is moved there at the next start. Default `node.dir`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
     /// Minimum free disk space in bytes. In `node.dir`, the store also reserves space for two snapshots. Default 268
@@ -26,7 +26,7 @@ impl Default for Store {
 }
 
 impl Store {
-    /// The bytes that the store leaves free on its disk, if the last snapshot has so many bytes.
+    /// The disk space in bytes that the store leaves free, given the size of the last snapshot.
     #[must_use]
     pub const fn reserve(&self, snapshot_bytes: u64) -> u64 {
         // The default reserve has space for snapshots of this size. A full store lets the journal in them grow to it, and must not
@@ -39,7 +39,7 @@ impl Store {
         self.reserve_bytes.saturating_add(snapshots)
     }
 
-    /// Releases up to 0.2 refuse a file with this section.
+    /// Releases up to 0.2 reject a file with this section.
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
     }

@@ -14,8 +14,8 @@ use crate::time::duration_text;
 pub struct Timing {
     /// How long a disconnected session keeps its queue. After this timeout, the senders of queued stanzas receive
     /// errors. Default 30s; 1s to 1h, and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can
-    /// override it for clients. If neither section has this key, the session of a client waits 10m after its node has
-    /// failed.
+    /// override it for clients. If neither section sets this key, the timeout for clients is 10m after a node
+    /// failure.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
     /// How long a node without a quorum keeps its streams before it closes them. Default 5s;
@@ -32,7 +32,7 @@ pub struct Timing {
     #[serde(with = "duration_text")]
     pub election_min: Duration,
     /// Longest time without a heartbeat after which a follower starts an election. Default 300ms; 100ms to 1m, and
-    /// above `election_min`. Failover from a silent leader takes up to twice as long.
+    /// above `election_min`. Failover from an unresponsive leader takes up to twice as long.
     #[serde(with = "duration_text")]
     pub election_max: Duration,
     /// Time without messages after which a node is considered down, and after which an isolated node stops writing.
@@ -64,16 +64,16 @@ pub struct Timing {
     pub raise_level_after: Duration,
 }
 
-/// The timeouts of clients. What `[clients]` leaves out is as in `[timing]`.
+/// The client timeouts. Values omitted from `[clients]` default to those in `[timing]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClientTiming {
-    /// How long a client may be silent before it gets a ping.
+    /// Idle time after which the node pings a client.
     pub idle: Duration,
     /// How long a client may be idle before the node sends TCP keepalive probes.
     pub keepalive: Duration,
-    /// How long the session of a client waits to be resumed, if the client asks for no time.
+    /// Resumption timeout for a client that does not request a specific timeout.
     pub detach: Duration,
-    /// The longest time that a client gets if it asks for one.
+    /// Maximum resumption timeout that a client can request.
     pub detach_max: Duration,
 }
 
@@ -131,7 +131,7 @@ impl Clients {
 const DAY: Duration = Duration::from_secs(86_400);
 /// `clients.keepalive`, if neither it nor `clients.idle_timeout` is given.
 const USUAL_KEEPALIVE: Duration = Duration::from_secs(15);
-/// The system asks no later by default.
+/// Maximum keepalive time, equal to the operating system's default.
 const MOST_KEEPALIVE: Duration = Duration::from_secs(7_200);
 /// The default of `raise_level_after`.
 const USUAL_RAISE: Duration = Duration::from_secs(12 * 3_600);
