@@ -44,7 +44,7 @@ pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
-/// The Raft identity of a node, drawn at random and kept on its volume. It is written as 16 hexadecimal digits, since
+/// The Raft ID of a node, generated randomly and stored on its volume. It is written as 16 hexadecimal digits, since
 /// many JSON readers round numbers of this size.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u64);
@@ -102,17 +102,17 @@ pub struct NodeStatus {
     pub name: String,
     /// Identity of the node.
     pub id: NodeId,
-    /// Address at which other nodes reach it.
+    /// The node's peer address.
     pub address: HostPort,
-    /// Id of its cluster, which never changes; none before `initialize` or `join`.
+    /// The permanent cluster ID; absent before `initialize` or `join`.
     pub cluster_id: Option<String>,
     /// The node's current role.
     pub role: NodeRole,
     /// Raft term.
     pub term: u64,
-    /// The present leader, which may be this node; none while no quorum confirms a leader.
+    /// The current leader, which may be this node; absent while no quorum confirms a leader.
     pub leader: Option<Leader>,
-    /// Index of the last log entry that its state contains; `applied <= committed`.
+    /// Index of the last applied log entry; `applied <= committed`.
     pub applied: u64,
     /// Index of the last log entry known to be committed.
     pub committed: u64,
@@ -120,15 +120,15 @@ pub struct NodeStatus {
     pub digest: String,
     /// Digest of bridges and users alone. Nodes with the same digest have the same bridges and users.
     pub configuration_digest: String,
-    /// Votes that a quorum needs, this node's own included.
+    /// Number of votes required for a quorum, including this node's vote.
     pub votes_needed: u32,
-    /// Voters that this node sees now, itself included.
+    /// Number of reachable voters, including this node.
     pub votes_seen: u32,
-    /// When the role or the leader last changed, as this node saw it.
+    /// When this node last observed a change of role or leader.
     pub last_state_change: Timestamp,
-    /// Whether it accepts stanzas now.
+    /// Whether the node currently accepts stanzas.
     pub ready: Readiness,
-    /// Why it has stopped, if its state differs from that of other members.
+    /// Present if the node has stopped because its state differs from that of other members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub divergence: Option<Divergence>,
     /// Whether the node is draining and rejects new streams.
@@ -137,15 +137,15 @@ pub struct NodeStatus {
     pub peers: Vec<PeerStatus>,
     /// The bridges, sorted by name.
     pub bridges: Vec<BridgeStatus>,
-    /// Recently refused names that no bridge has, sorted; at most 16.
+    /// Unknown bridge names that were recently rejected, sorted; at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strangers: Vec<StrangerStatus>,
     /// Recently rejected client connections, grouped by cause.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_refusals: Vec<ClientRefusal>,
-    /// What happened to the accepted stanzas.
+    /// Counts of accepted stanzas by outcome.
     pub ledger: Ledger,
-    /// The certificate that components are shown.
+    /// The certificate presented to components.
     pub certificate: CertificateStatus,
     /// The certificate of the peer and admin ports.
     pub peer_certificate: CertificateStatus,
@@ -153,16 +153,16 @@ pub struct NodeStatus {
     pub version: String,
     /// Seconds since the process started.
     pub uptime_seconds: u64,
-    /// Time of this status by the node's clock. Older versions leave out this field and the following ones.
+    /// Time of this status by the node's clock. Older versions omit this field and the following fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<Timestamp>,
-    /// The domain that it serves, and its addresses.
+    /// The node's XMPP domain and listener addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serves: Option<ServiceStatus>,
-    /// Speed and free space of its disk.
+    /// Latency and free space of the node's disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskStatus>,
-    /// The times in force.
+    /// The effective timeouts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timing: Option<TimingStatus>,
     /// The level of the cluster.
@@ -171,7 +171,7 @@ pub struct NodeStatus {
     /// Settings and usage of web apps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_apps: Option<WebAppStatus>,
-    /// The budgets of modules, from level 5 on.
+    /// The module budgets, at level 5 or later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<LimitUsage>,
     /// The domains with replicated settings.
@@ -183,10 +183,10 @@ pub struct NodeStatus {
     /// The store, if the cluster has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
-    /// The erasures that wait for the end of their grace period, if there are any.
+    /// The pending erasures, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasures: Option<crate::admin::ErasureStatus>,
-    /// The keys of its configuration file that the cluster overrides.
+    /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,
     /// Usage of disks, budgets, quotas and the backup volume.
@@ -194,28 +194,28 @@ pub struct NodeStatus {
     pub capacities: Vec<Capacity>,
 }
 
-/// The domain that a node serves, and the addresses that it listens on; an absent address is switched off.
+/// The XMPP domain and listener addresses of a node. Disabled listeners are omitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceStatus {
     /// The XMPP domain.
     pub domain: String,
-    /// Components, by TLS.
+    /// The TLS listener for components.
     pub component: SocketAddr,
-    /// Clients, STARTTLS.
+    /// The STARTTLS listener for clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<SocketAddr>,
-    /// Clients, direct TLS.
+    /// The direct TLS listener for clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_direct: Option<SocketAddr>,
-    /// Other nodes.
+    /// The listener for other nodes.
     pub peer: SocketAddr,
-    /// Admin API, by mutual TLS.
+    /// The mutual TLS listener for the admin API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<SocketAddr>,
-    /// Proxies of browsers, by plain HTTP.
+    /// The plain HTTP listener for reverse proxies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<SocketAddr>,
-    /// Metrics and health checks, by plain HTTP.
+    /// The plain HTTP listener for metrics and health checks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<SocketAddr>,
 }
@@ -257,7 +257,7 @@ pub struct Leader {
     pub id: NodeId,
     /// Name of the leader.
     pub name: String,
-    /// Address at which other nodes reach it, if known.
+    /// The leader's peer address, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<HostPort>,
 }
@@ -265,13 +265,13 @@ pub struct Leader {
 /// Whether a node accepts stanzas now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Readiness {
-    /// Whether it does.
+    /// Whether the node is ready.
     pub ok: bool,
-    /// Why it does not; empty if it does.
+    /// Why the node is not ready; empty if it is ready.
     pub reason: String,
 }
 
-/// The reason of a member that has an old copy of its directory.
+/// The reason reported by a member whose data directory is an outdated copy.
 pub const OUTDATED: &str = "its state is older than what it had confirmed to the others";
 
 /// A bridge in the replicated state.
@@ -283,7 +283,7 @@ pub struct BridgeStatus {
     pub jid: String,
     /// The node that serves the bridge's oldest stream; absent if there is no stream.
     pub attached: Option<Attachment>,
-    /// Whether several connections may serve it at once.
+    /// Whether the bridge allows multiple concurrent connections.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
     /// All streams of a shared bridge, oldest first; at most 16.
@@ -294,17 +294,17 @@ pub struct BridgeStatus {
     /// When `state` last changed; none for an absent bridge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Maximum number of stanzas queued for it in all its sessions.
+    /// The stanzas queued for all sessions of the bridge.
     pub queue: QueueStatus,
     /// The total queue limit of the bridge's sessions; none for an absent bridge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub room: Option<QueueStatus>,
-    /// Generations of its one or two valid secrets, ascending.
+    /// Generations of the bridge's valid secrets (one or two), in ascending order.
     pub secret_generations: Vec<u64>,
-    /// It answers no ping, so a stanza counts as delivered once it is written.
+    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it is written.
     pub unconfirmed: bool,
-    /// The last refused attempt to register with this name at this node. A successful registration at any node clears
-    /// it.
+    /// The last rejected attempt to register with this name at this node. A successful registration at any node clears
+    /// this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<RefusalStatus>,
 }
@@ -312,11 +312,11 @@ pub struct BridgeStatus {
 /// One of the sessions that serve a shared bridge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConnectionStatus {
-    /// The node that serves its stream; none while the session waits to be resumed.
+    /// The node that serves the session's stream; absent while the session is disconnected.
     pub attached: Option<Attachment>,
-    /// Stanzas that wait for it.
+    /// The stanzas queued for the session.
     pub queue: QueueStatus,
-    /// It answers no ping, so a stanza counts as delivered once it is written.
+    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it is written.
     pub unconfirmed: bool,
 }
 
@@ -325,7 +325,7 @@ pub struct ConnectionStatus {
 pub struct Attachment {
     /// Name of the node.
     pub node: String,
-    /// When the stream was bound or resumed there.
+    /// When the stream was bound or resumed on that node.
     pub since: Timestamp,
 }
 
@@ -341,16 +341,16 @@ pub enum BridgeState {
     Detached,
 }
 
-/// Stanzas that wait for a session.
+/// The size of a session's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QueueStatus {
     /// Number of stanzas, including those written but not confirmed.
     pub stanzas: u64,
-    /// Their size in bytes.
+    /// Total size of the stanzas in bytes.
     pub bytes: u64,
 }
 
-/// What happened to the accepted stanzas: `accepted = delivered + bounced + expired + discarded + queued +
+/// Counts of accepted stanzas by outcome: `accepted = delivered + bounced + expired + discarded + queued +
 /// unaccounted`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Ledger {
@@ -358,15 +358,15 @@ pub struct Ledger {
     pub accepted: u64,
     /// Stanzas that the recipient confirmed, or that were written to a component without acknowledgements.
     pub delivered: u64,
-    /// Stanzas that were answered with an error at once.
+    /// Stanzas that were immediately answered with an error.
     pub bounced: u64,
-    /// Stanzas that were answered with an error because the recipient did not come back in time.
+    /// Stanzas that were answered with an error because the recipient did not reconnect in time.
     pub expired: u64,
-    /// Dropped stanzas. RFC 6120 demands this for undeliverable errors and results.
+    /// Dropped stanzas. RFC 6120 requires dropping undeliverable errors and results.
     pub discarded: u64,
-    /// Stanzas that wait in a queue.
+    /// Stanzas that are currently queued.
     pub queued: u64,
-    /// The remaining difference; any value but 0 is a defect.
+    /// The remaining difference; a nonzero value indicates a bug.
     pub unaccounted: i64,
 }
 
@@ -375,13 +375,13 @@ pub struct Ledger {
 pub struct CertificateStatus {
     /// Serial number in hexadecimal.
     pub serial: String,
-    /// End of its validity.
+    /// When the certificate expires.
     pub not_after: Timestamp,
     /// Path of the certificate.
     pub certificate_file: String,
-    /// Path of its key.
+    /// Path of the private key.
     pub key_file: String,
-    /// Path of the trusted certificates; none where peers need no certificate.
+    /// Path of the trusted certificates; absent if peers need no certificate.
     pub trust_bundle: Option<String>,
 }
 

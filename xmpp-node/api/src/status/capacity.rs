@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{LimitUsage, NodeStatus};
 use crate::time::Timestamp;
 
-/// What a node needs to have free on the disk of its directory, for its log and its next snapshots.
+/// The free space that a node requires in its data directory for the log and the next snapshots.
 pub const NODE_RESERVE_BYTES: u64 = 256 << 20;
 
 /// How much of a resource is in use, in bytes or, for users, as a number.
@@ -24,40 +24,40 @@ pub struct Capacity {
     /// The module of a budget; otherwise empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
-    /// What is in use. On a disk, only the node's own data counts.
+    /// Current usage. On a disk, only the node's own data counts.
     pub used: u64,
-    /// The use at which requests are refused. On a disk, this is `used` plus the free space above the reserve.
+    /// The usage at which requests are rejected. On a disk, this is `used` plus the free space above the reserve.
     pub limit: u64,
-    /// Whole days until the limit is reached; absent unless the use has grown steadily for some days.
+    /// Whole days until the limit is reached; absent unless usage has grown steadily for several days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_left: Option<u32>,
 }
 
-/// A kind of resource that fills up.
+/// A kind of limited resource.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Resource {
-    /// The disk of `node.dir`, with the store unless that has a disk of its own.
+    /// The disk of `node.dir`, including the store unless the store is on a separate disk.
     Disk,
     /// The disk of `store.dir`.
     StoreDisk,
     /// The budget of a module.
     Budget,
-    /// The stanzas in all queues, which `limits.state_bytes` bounds.
+    /// The stanzas in all queues, limited by `limits.state_bytes`.
     State,
     /// The queued stanzas, measured against the threshold at which offline messages bounce.
     Offline,
-    /// The records that wait for the stores.
+    /// The journal of records that are not yet synced to the stores.
     Journal,
-    /// The users, which `clients.users` bounds.
+    /// The number of users, limited by `clients.users`.
     Users,
     /// The quota of all uploaded files.
     Files,
     /// The volume to which backups are written.
     Backups,
-    /// A resource of a later release.
+    /// A resource added in a later release.
     #[serde(other)]
     Other,
 }
@@ -65,24 +65,24 @@ pub enum Resource {
 /// How urgently a resource needs attention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Pressure {
-    /// There is enough of it.
+    /// The resource has sufficient capacity.
     Normal = 0,
-    /// It runs out within weeks, or most of it is in use.
+    /// The resource is mostly used, or will be exhausted within weeks.
     Warning = 1,
-    /// It runs out within days, or has run out.
+    /// The resource is exhausted, or will be exhausted within days.
     Critical = 2,
 }
 
-/// What `xmpp backup --keep` has last reported about its folder.
+/// The usage of the backup directory, as last reported by `xmpp backup --keep`.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 pub struct BackupVolume {
-    /// When a member got the report.
+    /// When a member received the report.
     pub reported: Timestamp,
-    /// The bytes of the backups to keep and of the next one, at the size of the newest.
+    /// Size in bytes of the retained backups plus the next backup, estimated from the newest backup.
     pub needed_bytes: u64,
-    /// The bytes that the cluster's backups take now, plus the free space.
+    /// Current size in bytes of the cluster's backups, plus the free space.
     pub available_bytes: u64,
 }
 
@@ -99,15 +99,15 @@ impl Capacity {
         }
     }
 
-    /// A disk on which the node has `own` bytes, and must leave `reserve` of the `free` ones. What other programs store there does not
-    /// count as used, so a large disk that is mostly theirs causes no warning.
+    /// A disk on which the node uses `own` bytes and must leave `reserve` of the `free` bytes unused. Data of other programs does not
+    /// count as used, so a large shared disk causes no warning.
     #[must_use]
     pub const fn of_disk(resource: Resource, own: u64, free: u64, reserve: u64) -> Self {
         let limit = own.saturating_add(free.saturating_sub(reserve));
         Self::new(resource, own, limit)
     }
 
-    /// The budget of a module. That of the module `store` is the journal.
+    /// The budget of a module. The budget of the `store` module is the journal.
     #[must_use]
     pub fn of_budget(budget: &LimitUsage) -> Self {
         match budget.name.as_str() {
@@ -119,7 +119,7 @@ impl Capacity {
         }
     }
 
-    /// What is left until the limit.
+    /// The remaining capacity.
     #[must_use]
     pub const fn free(&self) -> u64 {
         self.limit.saturating_sub(self.used)
@@ -168,7 +168,7 @@ impl Resource {
 }
 
 impl NodeStatus {
-    /// The capacities that need attention. Releases up to 0.3 report none, so those of their disk and their budgets are derived.
+    /// The capacities that need attention. For releases up to 0.3, they are derived from the disk status and the budgets.
     #[must_use]
     pub fn low_capacities(&self) -> Vec<Capacity> {
         let mut all = self.capacities.clone();

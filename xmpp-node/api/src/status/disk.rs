@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Speed and free space of a node's disk. The times are those of the last 512 syncs of the log.
+/// Latency and free space of a node's disk. Latency is measured over the last 512 syncs of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DiskStatus {
     /// Number of measured syncs, at most 512.
@@ -14,36 +14,36 @@ pub struct DiskStatus {
     pub sync_p50_us: u64,
     /// 99th percentile of the duration, in microseconds.
     pub sync_p99_us: u64,
-    /// `timing.heartbeat` in microseconds, as it is configured; a sync should take much less.
+    /// The configured `timing.heartbeat` in microseconds. Sync latency should be well below this value.
     pub heartbeat_us: u64,
     /// Free space in the data directory in bytes, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
-    /// The write or sync in progress. If there are several, a hanging one is preferred.
+    /// The write or sync in progress. If there are several, a hung operation is reported first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
 }
 
-/// A write or sync that is under way.
+/// A write or sync in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingWrite {
-    /// What is written.
+    /// The file being written.
     pub file: DiskFile,
-    /// For how long it has run, in milliseconds.
+    /// Elapsed time in milliseconds.
     pub age_ms: u64,
     /// Whether the operation has run so long that the disk is considered hung.
     pub hangs: bool,
 }
 
-/// What a node writes to its disk.
+/// A kind of file that a node writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DiskFile {
-    /// The log, with the vote.
+    /// The Raft log, including the vote.
     Log,
     /// A snapshot.
     Snapshot,
-    /// Anything else in its directory.
+    /// Any other file in the data directory.
     #[serde(other)]
     Other,
 }

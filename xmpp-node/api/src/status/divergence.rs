@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// Why a node neither serves nor votes, and keeps its data as it is.
+/// A state mismatch between members. The affected node stops serving and voting, and leaves its data unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Divergence {
     /// Names of the members whose states differ from this node's.
     pub from: Vec<String>,
-    /// Index of the last entry that this node had applied when it found that.
+    /// Index of the last applied entry when the mismatch was detected.
     pub index: u64,
-    /// When it stopped.
+    /// When the node stopped.
     pub since: Timestamp,
     /// Whether the node has stopped permanently because no majority can share its state. If false, it is waiting for
     /// more voters.

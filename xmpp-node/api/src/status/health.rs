@@ -9,15 +9,15 @@ use super::{NodeStatus, PeerStatus, PendingWrite, Readiness};
 /// The health that a member reports to its peers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
-    /// Whether it accepts stanzas now.
+    /// Whether the node currently accepts stanzas.
     pub ready: Readiness,
     /// Whether the node is draining and rejects new streams.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub draining: bool,
-    /// The operation that its disk has not finished yet.
+    /// The disk operation in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
-    /// The node's store, if the cluster has one. A member whose store fails still serves.
+    /// The node's store, if the cluster has one. A member with a failed store still serves connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
     /// The latest backup volume report. In a node status, it appears under the capacities instead.
@@ -29,13 +29,13 @@ pub struct Health {
 }
 
 impl Health {
-    /// The write that hangs, if one does.
+    /// The hung write, if any.
     #[must_use]
     pub fn hanging(&self) -> Option<PendingWrite> {
         self.pending.filter(|pending| pending.hangs)
     }
 
-    /// Why the member counts as missing, as words that follow its name.
+    /// Why the member is unavailable, as a phrase to append to its name.
     #[must_use]
     pub fn fault(&self) -> Option<String> {
         match self.hanging() {
@@ -46,7 +46,7 @@ impl Health {
 }
 
 impl NodeStatus {
-    /// What this node tells the others about itself.
+    /// The health that this node reports to its peers.
     #[must_use]
     pub fn health(&self) -> Health {
         Health {
@@ -61,7 +61,7 @@ impl NodeStatus {
 }
 
 impl PeerStatus {
-    /// Why the member counts as missing, as words that follow its name. A member that does not tell its health counts
+    /// Why the member is unavailable, as a phrase to append to its name. A member that reports no health is available
     /// as long as it is reachable.
     #[must_use]
     pub fn fault(&self) -> Option<String> {

@@ -3,16 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The level of the cluster: which rules and formats are in force. It can rise when all members run builds that support
-/// the next one.
+/// The cluster level, which determines the rules and formats in use. It can be raised when all members support
+/// the next level.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LevelStatus {
-    /// The level in force.
+    /// The current level.
     pub current: u16,
     /// The highest level that this node's build supports.
     pub supported: u16,
-    /// Why the next level cannot come into force yet, one reason for each member that does not support it. Empty if it
-    /// can, or if this node's build supports none.
+    /// Why the level cannot be raised, with one reason for each member that does not support the next level. Empty if
+    /// the level can be raised, or if this node supports no higher level.
     #[serde(default)]
     pub blocked_by: Vec<String>,
 }
@@ -31,6 +31,6 @@ pub struct BuildStatus {
     /// The version, such as `0.2.0 (1a2b3c4)`; absent for releases before 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// The highest level that it supports.
+    /// The highest level that the build supports.
     pub supported: u16,
 }

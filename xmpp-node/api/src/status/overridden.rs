@@ -3,16 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A key of a node's configuration file that has no effect, because the cluster has another value.
+/// A key in a node's configuration file that is overridden by a cluster setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OverriddenKey {
     /// The key, such as `clients.anonymous`.
     pub key: String,
     /// The value in the configuration file, in human-readable form.
     pub file: String,
-    /// The value in force, for people.
+    /// The effective value, in human-readable form.
     pub cluster: String,
-    /// The command that changes the value in force.
+    /// The command that changes the effective value.
     pub fix: String,
 }
 

@@ -14,11 +14,11 @@ pub struct PeerStatus {
     pub name: String,
     /// Identity of the member.
     pub id: NodeId,
-    /// Address at which this node reaches it.
+    /// The address that this node uses to connect to the member.
     pub address: HostPort,
-    /// Whether it votes.
+    /// Whether the member is a voter or a learner.
     pub role: MemberRole,
-    /// Whether it is the leader.
+    /// Whether the member is the leader.
     pub leader: bool,
     /// Whether the member is reachable from this node.
     pub reachable: bool,
@@ -26,10 +26,10 @@ pub struct PeerStatus {
     pub since: Timestamp,
     /// Whether the member's log is up to date. Only the leader reports this, unless `differs` is true.
     pub caught_up: Option<bool>,
-    /// Whether its state differs from this node's, or it says that it has stopped because states differ.
+    /// Whether the member's state differs from this node's, or the member has stopped because of a state mismatch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub differs: bool,
-    /// Why the last attempt to reach it failed.
+    /// Why the last attempt to connect to the member failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<LinkFailure>,
     /// The member's build, if reported.
@@ -38,7 +38,7 @@ pub struct PeerStatus {
     /// The member's client port, or otherwise its bridge port, if reported.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub served_port: Option<u16>,
-    /// The measured round trip to it, in microseconds; none while it is unreachable.
+    /// Round-trip time to the member in microseconds; absent while the member is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
     /// The health that the member reported in the last few seconds, if any.
@@ -50,18 +50,18 @@ pub struct PeerStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberRole {
-    /// It votes and counts for the quorum.
+    /// The member votes and counts towards the quorum.
     Voter,
-    /// It receives the log but does not vote.
+    /// The member receives the log but does not vote.
     Learner,
 }
 
-/// Why a node does not reach another one.
+/// Why a peer is unreachable.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkFailure {
-    /// What kind of failure it is.
+    /// The kind of failure.
     pub cause: LinkCause,
-    /// The failure as text.
+    /// The error message.
     pub reason: String,
 }
 
@@ -71,12 +71,12 @@ pub struct LinkFailure {
 pub enum LinkCause {
     /// The peer's host name does not resolve.
     NoAddress,
-    /// Nobody answers at its address.
+    /// There is no response from the peer's address.
     NoAnswer,
     /// One of the nodes does not accept the other's certificate.
     Certificate,
-    /// A node of another identity answers: it lost its state, or was reset.
+    /// The peer has a different node ID, because it lost its state or was reset.
     OtherNode,
-    /// One of the nodes refuses the other for another reason.
+    /// One of the nodes rejects the connection for another reason.
     Refused,
 }

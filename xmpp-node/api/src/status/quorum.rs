@@ -5,14 +5,14 @@ use super::{MemberRole, NodeRole, NodeStatus};
 use crate::time::Timestamp;
 
 impl NodeStatus {
-    /// Whether this node sees enough voters for a quorum.
+    /// Whether enough voters are reachable for a quorum.
     #[must_use]
     pub const fn has_quorum(&self) -> bool {
         self.votes_seen >= self.votes_needed
     }
 
-    /// When the quorum was lost, if it is: when the first voter left without whom the others are too few. It is never
-    /// earlier than the start of this node, which knows nothing of the time before.
+    /// When the number of reachable voters fell below the quorum; `None` if there is a quorum. The time is never
+    /// earlier than the start of this node.
     #[must_use]
     pub fn quorum_lost_since(&self) -> Option<Timestamp> {
         if self.has_quorum() || self.role == NodeRole::Uninitialized {

@@ -1,15 +1,15 @@
 //! Why a member is not ready: values of [`Readiness::reason`](super::Readiness::reason).
 
-/// It hears no leader, or leads and hears no quorum.
+/// The node has no contact with a leader, or is the leader and has no contact with a quorum.
 pub const NO_CONTACT: &str = "no contact with a leader and its quorum";
-/// It hears the leader, but cannot send its commands there.
+/// The node receives messages from the leader, but cannot send commands to the leader.
 pub const NO_LINK: &str = "it cannot reach the peer port of the leader";
-/// It reaches the leader, but gets no entries from it.
+/// The node can connect to the leader, but receives no log entries.
 pub const NOT_REACHED: &str = "the leader cannot reach its peer port";
-/// Entries stay uncommitted.
+/// Log entries are not being committed.
 pub const NO_COMMIT: &str =
     "the leader gets nothing committed: too few members write to their disks";
-/// The log goes on without its commands.
+/// The log advances, but does not include this node's commands.
 pub const NO_PROGRESS: &str = "the leader does not take its commands";
-/// A write to its own log does not end.
+/// A write to the node's log is hung.
 pub const DISK_HANGS: &str = "its disk does not finish a sync";

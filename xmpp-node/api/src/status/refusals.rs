@@ -5,46 +5,46 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// Refused attempts to register a bridge that failed in the same way.
+/// Attempts to register a bridge that were rejected for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RefusalStatus {
-    /// Why they were refused.
+    /// Why the attempts were rejected.
     pub reason: RefusalReason,
-    /// Address of the peer as the limits count it: an IPv4 address, or an IPv6 network of 64 bits.
+    /// The source address as used for limits: an IPv4 address or an IPv6 /64 network.
     pub from: String,
     /// Time of the first attempt, by this node's clock.
     pub since: Timestamp,
     /// Time of the last attempt.
     pub at: Timestamp,
-    /// Number of attempts, including those that came too early and were not examined.
+    /// Number of attempts, including those rejected without a check during the backoff.
     pub count: u64,
     /// Name of the other bridge that the secret belongs to, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_of: Option<String>,
 }
 
-/// Why an attempt to register a bridge was refused.
+/// Why an attempt to register a bridge was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalReason {
     /// The secret is wrong.
     WrongSecret,
-    /// The secret is right, but no certificate valid for the bridge's name was shown (`component.client_ca`).
+    /// The secret is correct, but the bridge presented no valid certificate for its name (`component.client_ca`).
     WrongCertificate,
-    /// No bridge has that name.
+    /// The bridge does not exist.
     UnknownBridge,
-    /// Another live stream serves the bridge.
+    /// The bridge already has an active stream.
     Conflict,
-    /// Too many attempts from this address failed before, so the secret was not examined.
+    /// The secret was not checked, because too many previous attempts from this address failed.
     TooManyFailures,
 }
 
-/// A refused name that no bridge has.
+/// An unknown bridge name that was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StrangerStatus {
     /// The name.
     pub name: String,
-    /// The refused attempts.
+    /// The rejected attempts.
     pub refusal: RefusalStatus,
 }
 
@@ -53,44 +53,44 @@ pub struct StrangerStatus {
 pub struct ClientRefusal {
     /// The cause.
     pub cause: ClientRefusalCause,
-    /// What was wrong with the last one, in a sentence. It has no secret and no control character.
+    /// The error message of the last rejection. It contains no secrets or control characters.
     pub detail: String,
-    /// The address of the last one.
+    /// Source address of the last rejected connection.
     pub from: String,
-    /// Time of the first one, by this node's clock.
+    /// Time of the first rejection, by this node's clock.
     pub since: Timestamp,
-    /// Time of the last one.
+    /// Time of the last rejection.
     pub at: Timestamp,
-    /// Their number.
+    /// Number of rejected connections.
     pub count: u64,
-    /// How many peers have logged in at this node since the first one.
+    /// Number of successful logins on this node since the first rejection.
     pub logins: u64,
 }
 
 impl ClientRefusal {
-    /// A refusal is forgotten after so many milliseconds without another one of its cause.
+    /// Retention of an entry after the last rejection with its cause, in milliseconds.
     pub const RECENT_MS: u64 = 900_000;
 }
 
-/// Why a connection was refused.
+/// Why a connection was rejected.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum ClientRefusalCause {
-    /// The client's stream was for another domain.
+    /// The client requested an unknown domain.
     UnknownDomain,
-    /// It had no token, or one that is not valid.
+    /// The client's token was missing or invalid.
     Token,
-    /// It spoke HTTP or XMPP without TLS at a port for TLS.
+    /// The client sent unencrypted HTTP or XMPP to a TLS port.
     MissingTls,
     /// The client started TLS on a port without direct TLS.
     UnexpectedTls,
     /// The TLS handshake failed.
     Tls,
-    /// It began with a header of the PROXY protocol that is malformed, or not expected from it.
+    /// The connection started with a malformed or unexpected PROXY protocol header.
     ProxyProtocol,
-    /// It came to the port without TLS, and not from a trusted proxy.
+    /// The connection to the plain HTTP port did not come from a trusted proxy.
     UntrustedProxy,
     /// The origin of the client's web page is not allowed.
     Origin,
@@ -98,11 +98,11 @@ pub enum ClientRefusalCause {
     Upgrade,
     /// A limit was reached.
     Limit,
-    /// Too many logins from its address had failed.
+    /// Too many logins from the client's address had failed.
     TooManyFailures,
-    /// One of Jitsi's programs gave a wrong password.
+    /// A Jitsi service used an incorrect password.
     JitsiPassword,
-    /// A cause that only a newer release knows.
+    /// A cause added in a later release.
     #[serde(other)]
     Other,
 }

@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 /// The store of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreStatus {
-    /// The database that answers.
+    /// The database in use.
     pub backend: StoreBackend,
-    /// Whether it does its work.
+    /// The health of the store.
     pub state: StoreState,
     /// The cause of the state, such as a database error, or the reason why a move cannot finish.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
-    /// The number of the last record that it has synced.
+    /// Sequence number of the last record synced to the store.
     pub cursor: u64,
-    /// The number of the last record of the journal.
+    /// Sequence number of the last record in the journal.
     pub last: u64,
-    /// The bytes of the database.
+    /// Size of the database in bytes.
     pub bytes: u64,
-    /// The database to which the rows are being moved, and the last record that it has.
+    /// The target database of a move in progress, and the sequence number of its last record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving: Option<(StoreBackend, u64)>,
 }
@@ -35,21 +35,21 @@ pub enum StoreBackend {
     Postgresql,
 }
 
-/// How a store is.
+/// The health of a store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StoreState {
     /// The store has all records removed from the journal, and accepts new records.
     #[default]
     Complete,
-    /// It copies what it lacks from another member.
+    /// The store is copying missing data from another member.
     Filling,
-    /// It falls behind the journal, or does not answer.
+    /// The store lags behind the journal or does not respond.
     Slow,
     /// The store's disk has too little space.
     Full,
     /// The database cannot be opened, read or written.
     Failed,
-    /// It lacks records that no member has.
+    /// The store is missing records that no member can provide.
     Gap,
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use super::{LimitUsage, NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 impl StoreState {
-    /// The state as words that follow "the store".
+    /// The state as a phrase to append to "the store".
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
@@ -20,7 +20,7 @@ impl StoreState {
 }
 
 impl StoreStatus {
-    /// What is wrong, as words that follow "the store".
+    /// The problem, if any, as a phrase to append to "the store".
     #[must_use]
     pub fn fault(&self) -> Option<String> {
         let (words, lacks) = (self.state.words(), self.last.saturating_sub(self.cursor));
@@ -37,7 +37,7 @@ impl StoreStatus {
 }
 
 impl NodeStatus {
-    /// The store of this node, and those of the members that it reaches, by their own word; each with the member's name.
+    /// The store status reported by this node and each reachable member, with the member's name.
     pub fn stores(&self) -> impl Iterator<Item = (&str, &StoreStatus)> {
         let peers = self.peers.iter().filter(|it| it.reachable);
         let peers =
@@ -48,14 +48,14 @@ impl NodeStatus {
             .chain(peers)
     }
 
-    /// How full the journal is, which holds what the stores have not synced yet; none without a store.
+    /// Usage of the journal, which holds records not yet synced to the stores; `None` without a store.
     #[must_use]
     pub fn journal(&self) -> Option<&LimitUsage> {
         self.store.as_ref()?;
         self.budgets.iter().find(|it| it.name == "store")
     }
 
-    /// The journal, if half of it is used. Files can take only a quarter, so the stores do not keep up then.
+    /// The journal, if it is at least half full. Files can use only a quarter, so this indicates lagging stores.
     #[must_use]
     pub fn filling_journal(&self) -> Option<&LimitUsage> {
         self.journal().filter(|it| it.used >= it.most / 2)

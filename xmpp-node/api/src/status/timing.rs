@@ -8,25 +8,25 @@ use super::{NodeStatus, PeerStatus};
 /// The effective timeouts: the configured values, increased if round-trip times require it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TimingStatus {
-    /// Between two heartbeats, in milliseconds.
+    /// The heartbeat interval, in milliseconds.
     pub heartbeat_ms: u64,
-    /// The shortest election timeout, in milliseconds.
+    /// The minimum election timeout, in milliseconds.
     pub election_min_ms: u64,
-    /// The longest election timeout, in milliseconds.
+    /// The maximum election timeout, in milliseconds.
     pub election_max_ms: u64,
-    /// The silence after which a node counts as gone, in milliseconds.
+    /// Time without messages after which a node is considered down, in milliseconds.
     pub silence_ms: u64,
     /// How long a node without a quorum keeps its streams, in milliseconds.
     pub quorum_grace_ms: u64,
-    /// `timing.quorum_grace` as it is configured, in milliseconds.
+    /// The configured `timing.quorum_grace`, in milliseconds.
     pub configured_quorum_grace_ms: u64,
-    /// The longest round trip at which this configuration is sure to work, in microseconds. It grows in proportion to
+    /// The maximum round-trip time that this configuration supports, in microseconds. It is proportional to
     /// `timing.quorum_grace`.
     pub round_trip_limit_us: u64,
 }
 
 impl NodeStatus {
-    /// The members whose round trip is longer than this node's configuration allows, with it in microseconds.
+    /// The members whose round-trip time exceeds this node's limit, each with that time in microseconds.
     pub fn too_far(&self) -> impl Iterator<Item = (&PeerStatus, u64)> {
         self.peers.iter().filter_map(|peer| {
             let round_trip = peer.round_trip_us?;

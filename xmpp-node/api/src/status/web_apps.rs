@@ -8,28 +8,28 @@ use serde::{Deserialize, Serialize};
 /// The node's settings for web apps, and the numbers of anonymous users and rooms in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAppStatus {
-    /// Browsers, by WebSocket.
+    /// The address of the WebSocket listener.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub websocket: Option<SocketAddr>,
     /// Whether clients may log in without a password.
     #[serde(default)]
     pub anonymous: bool,
-    /// Whether they need a token.
+    /// Whether clients without a password need a token.
     #[serde(default)]
     pub tokens: bool,
     /// The relays announced to clients.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<RelayStatus>,
-    /// Users without a password.
+    /// Number of temporary (anonymous) users.
     #[serde(default)]
     pub temporary_users: u64,
-    /// Chat rooms.
+    /// Number of chat rooms.
     #[serde(default)]
     pub rooms: u64,
-    /// Occupants of all rooms.
+    /// Total number of occupants in all rooms.
     #[serde(default)]
     pub occupants: u64,
-    /// The limits at which guests or newcomers to rooms are refused.
+    /// Usage of the limits on anonymous logins and on joining rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<LimitUsage>,
 }
@@ -39,13 +39,13 @@ pub struct WebAppStatus {
 pub struct LimitUsage {
     /// `anonymous_users`, `rooms`, `room_occupants` (of the largest room) or `kept_bytes`.
     pub name: String,
-    /// How much is used.
+    /// Current usage.
     pub used: u64,
     /// The limit.
     pub most: u64,
 }
 
-/// A relay that clients are told of.
+/// A relay announced to clients.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct RelayStatus {
     /// `stun`, `turn` or `turns`.
@@ -57,7 +57,7 @@ pub struct RelayStatus {
     pub port: u16,
     /// `udp` or `tcp`.
     pub transport: String,
-    /// Whether clients get a password for it.
+    /// Whether clients receive a password for the relay.
     pub password: bool,
 }
 
