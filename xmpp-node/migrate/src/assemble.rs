@@ -131,7 +131,7 @@ impl Assembler<'_> {
         let (last_id, last_given, last_time) = &self.messages.last;
         if is_archive && id == *last_id && given == *last_given {
             return self.remarks.notes.add(
-                "duplicate archived messages are imported only once",
+                "archived messages that the source has twice are taken once",
                 &self.owner,
             );
         }
@@ -181,8 +181,7 @@ impl Assembler<'_> {
             None if is_room && head.vcard.is_some() => return self.leave_out(NOT_PERSISTENT),
             None if is_room => return,
             None => {
-                return self
-                    .leave_out("members of shared groups who have no account in the source");
+                return self.leave_out("members of shared groups who are no users of the source");
             }
         }
         for (jid, group) in head.roster_groups {
@@ -199,7 +198,7 @@ impl Assembler<'_> {
         for (list, jid) in head.rules {
             match jid.filter(|_| head.default_list.as_ref() == Some(&list)) {
                 Some(jid) => head.blocked.push(jid),
-                None => self.leave_out("rules of privacy lists (XEP-0016) that are not equivalent to blocking an address"),
+                None => self.leave_out("rules of privacy lists (XEP-0016) that do more or less than to block an address"),
             }
         }
         if !head.blocked.is_empty() {
@@ -229,7 +228,7 @@ impl Assembler<'_> {
         user.groups.dedup();
         if user.scram_sha_1.is_none() && user.scram_sha_256.is_none() && user.password.is_none() {
             self.remarks.notes.add(
-                "users have no password: authenticate them through a directory, or run `xmpp user password`",
+                "users have no password: they need the directory, or `xmpp user password`",
                 &self.owner,
             );
         }

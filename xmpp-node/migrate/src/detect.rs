@@ -123,7 +123,7 @@ fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
     if !documents.is_empty() {
         for other in &others {
             out.note(
-                "directory entries that are read only if an XML document includes them",
+                "entries of the folder that are read only if a document includes them",
                 &name_of(other),
             );
         }

@@ -75,7 +75,7 @@ impl<'a> Rows<'a> {
                 Piece::Link(owner, name) => link = (number, owner, name),
                 _ if number != link.0 => self
                     .out
-                    .note("rows that refer to deleted nodes or lists", ""),
+                    .note("rows of nodes and lists that no longer exist", ""),
                 _ if owner.is_empty() => {}
                 Piece::Rule(_, jid) => self.out.add(owner, Piece::Rule(name.clone(), jid))?,
                 Piece::Member(jid, affiliation) => {
@@ -113,12 +113,10 @@ impl<'a> Rows<'a> {
                     "",
                 );
             }
-            "last" | "last_activity" => "last activity timestamps",
-            "push_session" => {
-                "push notification registrations (clients register again automatically)"
-            }
-            "muc_registered" => "nicknames registered with a room service",
-            _ => &format!("rows of ejabberd's table `{table}`, which this server does not support"),
+            "last" | "last_activity" => "times of the last activity",
+            "push_session" => "registrations for push notifications, which clients repeat",
+            "muc_registered" => "nicks that are registered with a room service",
+            _ => &format!("rows of ejabberd's table `{table}`, which has no counterpart here"),
         };
         self.out.leave_out(what, "");
     }
@@ -281,7 +279,7 @@ impl<'a> Rows<'a> {
         }
         if !shown.iter().all(is_own) {
             self.out.remarks.left_out.add(
-                "visibility between shared groups (after the import, members see only their own group)",
+                "that a shared group sees other groups: here its members see only each other",
                 &key,
             );
         }
@@ -290,7 +288,7 @@ impl<'a> Rows<'a> {
             || options.get("disabled").is("true")
         {
             self.out.remarks.left_out.add(
-                "shared groups that are hidden from their own members or consist of all online users",
+                "shared groups that are not displayed to their own members, or hold who is online",
                 &key,
             );
             return Ok(());

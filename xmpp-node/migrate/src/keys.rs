@@ -55,11 +55,8 @@ impl Collector {
         match length {
             Some(20) => user.scram_sha_1 = keys,
             Some(32) => user.scram_sha_256 = keys,
-            Some(64) => self.leave_out(
-                "keys for SCRAM-SHA-512, which this server does not support",
-                owner,
-            ),
-            _ => self.leave_out("damaged password hashes", owner),
+            Some(64) => self.leave_out("keys for SCRAM-SHA-512, which is not offered here", owner),
+            _ => self.leave_out("keys of passwords that are damaged", owner),
         }
         self.add(owner, Piece::user(user))
     }

@@ -17,7 +17,7 @@ pub struct Remarks {
     pub notes: Notes,
 }
 
-/// Notes by their texts.
+/// Notes by their texts. The texts are JSON keys of the import and export reports, so they must not be reworded.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Notes(pub BTreeMap<String, Note>);
 
@@ -48,7 +48,14 @@ impl Notes {
         let has_space = self.0.len() < REASONS || self.0.contains_key(text);
         let note = self
             .0
-            .entry(if has_space { text } else { "other items" }.to_owned())
+            .entry(
+                if has_space {
+                    text
+                } else {
+                    "things of further kinds"
+                }
+                .to_owned(),
+            )
             .or_default();
         note.count += count;
         for example in examples.iter().map(AsRef::as_ref) {

@@ -11,9 +11,9 @@ use crate::sorter::Sorter;
 use crate::xml::{CLIENT, DELAY, Element, MAM};
 use crate::{Error, Options, Remarks};
 
-pub(crate) const PUBSUB_SERVICE: &str =
-    "nodes of a pubsub service, which this server does not provide";
-pub(crate) const NOT_PERSISTENT: &str = "data of rooms that are not persistent or were destroyed";
+pub(crate) const PUBSUB_SERVICE: &str = "nodes of a pubsub service, which is not offered here";
+pub(crate) const NOT_PERSISTENT: &str =
+    "what belongs to rooms that are not persistent, or were destroyed";
 
 /// A part of what a user or a room has.
 #[derive(Debug, Serialize, Deserialize)]
@@ -139,7 +139,7 @@ pub(crate) fn role(name: &str) -> Option<RoleName> {
 }
 
 pub(crate) fn room_setting(name: &str) -> String {
-    format!("the room setting `{name}`, which this server does not support")
+    format!("the setting `{name}` of rooms, which has no counterpart here")
 }
 
 /// Microseconds since 1970 of a time as XEP-0082 writes it.
@@ -251,7 +251,7 @@ impl Collector {
             _ => {
                 node.members
                     .extend((affiliation != "publish-only").then(|| jid.to_owned()));
-                self.leave_out("permissions to publish to another user's PEP nodes", owner);
+                self.leave_out("rights to publish in the PEP of another user", owner);
             }
         }
     }
@@ -262,5 +262,5 @@ impl Collector {
 }
 
 fn unwanted(domain: &str) -> String {
-    format!("the domain {domain} was not selected")
+    format!("the domain {domain} was not chosen")
 }

@@ -18,8 +18,8 @@ use crate::piece::{self, Collector, PUBSUB_SERVICE, Piece, domain_of};
 use crate::xml::CLIENT;
 use crate::{Error, keys};
 
-const UPLOADS: &str = "uploaded files and their indexes";
-const BESIDE: &str = "files outside Prosody's host directories are not read";
+const UPLOADS: &str = "uploaded files, and the lists of them";
+const BESIDE: &str = "files beside the folders of Prosody's hosts are not read";
 
 /// Stores by which a host is recognised.
 const USUAL: [&str; 7] = [
@@ -84,7 +84,7 @@ pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
         false => {
             match host.ends_with(".sqlite") {
                 true => out.remarks.left_out.add(
-                    "Prosody's SQL storage: convert it to files with prosody-migrator",
+                    "Prosody's SQL storage: turn it into files with prosody-migrator",
                     host,
                 ),
                 false => out.note(BESIDE, host),
@@ -125,9 +125,9 @@ fn unknown_store(store: &str, owner: &str, out: &mut Collector) {
         }
         _ if store.starts_with("pubsub_") => PUBSUB_SERVICE,
         "uploads" | "upload_stats" | "http_file_share" | "http_upload" => UPLOADS,
-        "cloud_notify" => "push notification registrations (clients register again automatically)",
-        "lastlog" | "lastlog2" | "account_activity" => "last activity timestamps",
-        _ => &format!("files of Prosody's store `{store}`, which this server does not support"),
+        "cloud_notify" => "registrations for push notifications, which clients repeat",
+        "lastlog" | "lastlog2" | "account_activity" => "times of the last activity",
+        _ => &format!("files of Prosody's store `{store}`, which has no counterpart here"),
     };
     out.leave_out(what, owner);
 }
@@ -345,7 +345,7 @@ fn list_item(owner: &str, store: &str, item: &Value, out: &mut Collector) -> Res
         Some(node) => out.add(owner, Piece::item(node, id, stanza.xml())),
         None if stanza.name != "message" => {
             out.leave_out(
-                "stored stanzas other than messages, such as presence in a room archive",
+                "stored stanzas that are no messages, such as presence in the archive of a room",
                 owner,
             );
             Ok(())

@@ -89,7 +89,7 @@ impl Omissions<'_> {
             .map_err(|_| {
                 self.note(
                     None,
-                    format!("only {what} with an invalid address is skipped (RFC 7622)"),
+                    format!("only {what} is left out, whose address is not valid (RFC 7622)"),
                 )
             })
             .ok()
@@ -164,11 +164,11 @@ impl Converter {
         }
         let domain = owner.domain();
         let service = self.services.get(domain).ok_or_else(|| {
-            format!("the cluster does not serve {domain}: run `xmpp domain add` or `xmpp room service add`")
+            format!("the cluster does not serve {domain}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms")
         })?;
         let off = |what: &str| {
             Err(format!(
-                "{what} disabled: run `xmpp chat enable`, and import again"
+                "{what} switched off here: `xmpp chat enable`, and import again"
             ))
         };
         let part = match (data, service) {
@@ -188,9 +188,9 @@ impl Converter {
                 Part::Room(room::convert(&room, defaults, omissions)?.into())
             }
             (RecordData::Room(_), Service::Users) => {
-                return Err(format!("{domain} is not a room service"));
+                return Err(format!("{domain} has users here, and no rooms"));
             }
-            (_, Service::Rooms(_)) => return Err(format!("{domain} is not a user domain")),
+            (_, Service::Rooms(_)) => return Err(format!("{domain} has rooms here, and no users")),
             (RecordData::User(user), _) => return self.user(owner, user, omissions),
             (RecordData::Contacts(contacts), _) => {
                 let mut tally = Tally::default();
@@ -238,7 +238,7 @@ impl Converter {
         let credentials = self.credentials(&user).unwrap_or_else(|reason| {
             omissions.note(
                 None,
-                format!("only the password is skipped, so set a new one for the user: {reason}"),
+                format!("only the password is left out, so give the user a new one: {reason}"),
             );
             None
         });
@@ -253,7 +253,7 @@ impl Converter {
         let membership = membership.map_err(|reason| {
             omissions.note(
                 None,
-                format!("only the shared groups are skipped: {reason}"),
+                format!("only the shared groups are left out: {reason}"),
             )
         });
         let groups = membership
@@ -271,7 +271,7 @@ impl Converter {
             let decode = |text: &str| {
                 BASE64_STANDARD
                     .decode(text)
-                    .map_err(|_| "a SCRAM salt or key is not Base64")
+                    .map_err(|_| "a salt or a key of SCRAM is not Base64")
             };
             let read = |it: &api::ScramKeys| {
                 Keys::imported(
@@ -358,7 +358,7 @@ impl Converter {
             {
                 omissions.note(
                     None,
-                    format!("only the unsupported setting {field} is skipped"),
+                    format!("only the setting {field} is left out, which this server lacks"),
                 );
             }
         }

@@ -93,7 +93,7 @@ fn make(
             let (kind, count) = kind_of(&record.data);
             (0..count).for_each(|_| {
                 too_large.add(
-                    &format!("{kind}: this entry, or one stored with it, has more than 2 MiB"),
+                    &format!("{kind}: it has more than 2 MiB, or is beside one that has"),
                     &record.owner,
                 )
             });
@@ -138,9 +138,9 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
     for record in answer.kept.iter().filter_map(|it| records.get(*it)) {
         let text = match record.data {
             RecordData::User(_) => {
-                "users are already active here; their passwords and data are kept, and only missing data is added"
+                "users are in use here, so they keep their passwords and all they have, and get only what they lack"
             }
-            _ => "rooms were imported before, and keep their current settings",
+            _ => "rooms were imported before, and keep the settings that they have here",
         };
         totals.remarks.notes.add(text, &record.owner);
     }
@@ -168,10 +168,7 @@ impl Bounds {
             RecordData::Room(_) => {
                 self.rooms += 1;
                 if self.rooms > ROOMS {
-                    left_out.add(
-                        &format!("rooms: the maximum per cluster is {ROOMS}"),
-                        &record.owner,
-                    );
+                    left_out.add(&format!("rooms: a cluster may have {ROOMS}"), &record.owner);
                 }
             }
             RecordData::User(user) => {
@@ -184,9 +181,7 @@ impl Bounds {
                     *members += 1;
                     if *members > MEMBERS {
                         left_out.add(
-                            &format!(
-                                "shared groups of users: the maximum per group is {MEMBERS} members"
-                            ),
+                            &format!("shared groups of users: a group may have {MEMBERS} members"),
                             &record.owner,
                         );
                     }

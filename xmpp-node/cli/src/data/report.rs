@@ -16,21 +16,21 @@ pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
         RecordData::Room(_) => ("rooms", 1),
         RecordData::Contacts(it) => ("contacts and requests", it.len()),
         RecordData::Blocked(it) => ("blocked addresses", it.len()),
-        RecordData::Private(_) => ("private storage elements", 1),
+        RecordData::Private(_) => ("elements of private storage", 1),
         RecordData::Vcard(_) => (VCARDS, 1),
         RecordData::Node(it) => (ITEMS, it.items.len()),
-        RecordData::Waiting(it) => ("offline messages", it.len()),
-        RecordData::ArchivePreferences(_) => ("archive preferences", 1),
+        RecordData::Waiting(it) => ("waiting messages", it.len()),
+        RecordData::ArchivePreferences(_) => ("preferences of archives", 1),
         RecordData::Archive(it) => (ARCHIVED, it.len()),
     };
     (kind, count as u64)
 }
 
 pub(super) const VCARDS: &str = "vCards";
-pub(super) const ITEMS: &str = "PEP items";
+pub(super) const ITEMS: &str = "items of PEP";
 pub(super) const ARCHIVED: &str = "archived messages";
 
-/// Numbers by the names of [`kind_of`].
+/// Numbers by the names of [`kind_of`]. These names are JSON keys, so they must not be reworded.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Found(pub(super) BTreeMap<&'static str, u64>);
 

@@ -199,7 +199,7 @@ impl Tally {
             (BLOCKED, LIST_BYTES),
         );
         fits.then_some(())
-            .ok_or("a blocklist is limited to 1000 addresses and 128 KiB")
+            .ok_or("a user may block 1000 addresses of 128 KiB together")
     }
 }
 

@@ -57,7 +57,7 @@ impl Membership {
                 && !it.contains(|it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}'))
         };
         if groups.len() > GROUPS {
-            Err("a user can be in at most 16 shared groups")
+            Err("a user may be in 16 shared groups")
         } else if is_text(name) && groups.iter().all(|it| is_text(it) && !it.is_empty()) {
             Ok(Self {
                 name: name.to_owned(),
@@ -65,7 +65,7 @@ impl Membership {
             })
         } else {
             Err(
-                "display names and group names are limited to 1023 bytes and must not contain control characters; a group name must not be empty",
+                "the name of a user or a group may have 1023 bytes and no control characters, and that of a group must not be empty",
             )
         }
     }

@@ -104,14 +104,14 @@ impl Keys {
     ) -> Result<Self, &'static str> {
         let length = hash.digest(b"").len();
         if stored.len() != length || server.len() != length {
-            return Err("the SCRAM key length does not match the hash function");
+            return Err("a key of SCRAM has not the length of its hash");
         }
         if !(1..=256).contains(&salt.len()) {
-            return Err("the SCRAM salt must be 1 to 256 bytes long");
+            return Err("the salt of SCRAM must have 1 to 256 bytes");
         }
         // PLAIN makes the node itself run them.
         if !(1..=1_000_000).contains(&iterations) {
-            return Err("the SCRAM iteration count must be between 1 and 1000000");
+            return Err("the iterations of SCRAM must be 1 to 1000000");
         }
         Ok(Self {
             salt,

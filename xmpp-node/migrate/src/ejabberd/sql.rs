@@ -220,7 +220,7 @@ impl Rows<'_> {
             .map_err(|_| "the value in the column `timestamp` is not a number")?;
         if row.bytes("xml").is_some_and(|it| it.first() == Some(&1)) {
             self.out.leave_out(
-                "archived messages compressed with ejabberd's `compress_xml` option",
+                "archived messages in ejabberd's own compression (`compress_xml`)",
                 &owner,
             );
             return Ok(());

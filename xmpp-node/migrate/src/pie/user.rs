@@ -124,7 +124,7 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
 pub(super) fn unknown(owner: &str, element: &Element, out: &mut Collector) {
     out.leave_out(
         &format!(
-            "unknown elements <{} xmlns='{}'/>",
+            "elements <{} xmlns='{}'/>, which are not known here",
             element.name, element.namespace
         ),
         owner,
@@ -197,7 +197,7 @@ fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
                     .or_else(|| it.attribute("subscribed"))
                 {
                     Some("subscribed") => node.subscribers.push(it.required("jid")?.to_owned()),
-                    _ => out.leave_out("unapproved PEP subscriptions", owner),
+                    _ => out.leave_out("subscriptions to PEP that were not approved", owner),
                 }
             }
         }
@@ -214,7 +214,7 @@ pub(super) fn item(
     out: &mut Collector,
 ) -> Result<(), Error> {
     if reader.inner_child()?.is_none() {
-        out.leave_out("PEP items without a payload", owner);
+        out.leave_out("items of PEP without a payload", owner);
         return Ok(());
     }
     let payload = reader.verbatim()?.payload();

@@ -162,18 +162,18 @@ impl<W: Write> Writer<W> {
             RecordData::User(_) | RecordData::Room(_) | RecordData::Blocked(_) => {}
             RecordData::Vcard(text) => return keeps("vCards", &"", text),
             RecordData::ArchivePreferences(text) => {
-                return keeps("archive preferences", &"", text);
+                return keeps("preferences of archives", &"", text);
             }
-            RecordData::Private(text) => return keeps("private storage elements", &"", text),
+            RecordData::Private(text) => return keeps("elements of private storage", &"", text),
             RecordData::Archive(all) => {
                 all.retain_mut(|it| keeps("archived messages", &it.id, &mut it.stanza))
             }
             RecordData::Waiting(all) => {
-                all.retain_mut(|it| keeps("offline messages", &it.time, &mut it.stanza))
+                all.retain_mut(|it| keeps("waiting messages", &it.time, &mut it.stanza))
             }
             RecordData::Node(node) => node.items.retain_mut(|it| {
                 keeps(
-                    "PEP items",
+                    "items of PEP",
                     &format_args!("{} {}", node.name, it.id),
                     &mut it.payload,
                 )

@@ -13,7 +13,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
             group = name.trim_start_matches('+').to_owned();
             if name.starts_with('+') {
                 out.remarks.left_out.add(
-                    "public visibility of shared groups (after the import, only members see a group)",
+                    "that everybody sees a public shared group: here only its members do",
                     &group,
                 );
             }

@@ -59,7 +59,7 @@ pub(super) fn read(owner: &str, stored: &Value, out: &mut Collector) -> Result<(
                 "reserved_nickname" => {
                     drop(room.nicks.insert(jid.to_owned(), value.text()?.to_owned()))
                 }
-                _ => out.leave_out(&format!("the field `{key}` of room members"), owner),
+                _ => out.leave_out(&format!("`{key}` of the members of rooms"), owner),
             }
         }
     }

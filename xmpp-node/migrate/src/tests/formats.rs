@@ -183,7 +183,7 @@ fn prosodys_folder_is_read_also_below_jitsis_and_beside_its_groups() {
         ("`hobbies`", 1),
         ("`language`", 1),
         ("not persistent", 1),
-        ("permissions to publish", 1),
+        ("rights to publish", 1),
         ("shared groups", 1),
     ]);
     let only_rooms = read_with(

@@ -30,7 +30,7 @@ use crate::security::sealing::{self, SealingKey};
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
-const OTHER_ROOM: &str = "a room with this name already exists and does not come from an import: remove it (`xmpp room remove`), and import again";
+const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room destroy`), and import again";
 
 /// Derives and seals the credentials of imported users.
 struct Passwords {
@@ -41,9 +41,9 @@ struct Passwords {
 impl Secrets for Passwords {
     fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str> {
         let prepared = passwords::prepared(password).filter(|it| !it.is_empty());
-        let prepared =
-            prepared.ok_or("the password is empty or contains prohibited characters (RFC 4013)")?;
-        let salt = || sealing::random().map_err(|_| "the system's random number generator failed");
+        let prepared = prepared
+            .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
+        let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
         let salts = [salt()?, salt()?];
         Ok((!self.dry_run).then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
     }
@@ -168,7 +168,7 @@ impl Node {
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,
                 (Kind::User, ConfigureError::Full) => {
-                    "the cluster has the maximum number of users: raise clients.users, and import again"
+                    "the cluster has as many users as clients.users allows: raise it, and import again"
                 }
                 (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
                     return Err(again(
@@ -177,7 +177,7 @@ impl Node {
                 }
                 (Kind::Part(bounds), ConfigureError::Full) => bounds,
                 (_, ConfigureError::Exists) => OTHER_ROOM,
-                _ => "the user or room does not exist in this cluster",
+                _ => "its user or room does not exist here",
             };
             done.left_out.push(LeftOut {
                 record: *record,
@@ -307,30 +307,31 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 }
 
 /// Why a part may find no space.
+// Do not reword: reasons are JSON keys of the import report, and `xmpp` matches the prefixes `only ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
         Part::Room(_) => {
-            "the cluster has the maximum of 10000 rooms, or the muc budget is exhausted (`xmpp cluster limits`)"
+            "there are 10000 rooms, or the budget of muc is used up (`xmpp cluster limits`)"
         }
         Part::Groups(_) => {
-            "imported without shared groups: a group has the maximum of 1000 members, or the shared_roster budget is exhausted (`xmpp cluster limits`)"
+            "only shared groups are left out: one has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
         }
         Part::Contacts(_) => {
-            "partly imported: the roster has the maximum of 1000 contacts, or the roster budget is exhausted (`xmpp cluster limits`)"
+            "not all fit: the roster has 1000 contacts, or the budget of roster is used up (`xmpp cluster limits`)"
         }
         Part::Blocked(_) => {
-            "the block list has the maximum of 1000 addresses, or the blocking budget is exhausted (`xmpp cluster limits`)"
+            "the user blocks 1000 addresses, or the budget of blocking is used up (`xmpp cluster limits`)"
         }
         Part::Private(_) => {
-            "private storage has the maximum of 100 elements or 128 KiB, or the private_xml or pep budget is exhausted (`xmpp cluster limits`)"
+            "private storage has 100 elements or 128 KiB, or the budget of private_xml or pep is used up (`xmpp cluster limits`)"
         }
         Part::Vcard(_) | Part::Node(_) => {
-            "partly imported: the user's storage quota or the pep budget is exhausted (`xmpp cluster limits`)"
+            "not all fit: the user stores as much as it may, or the budget of pep is used up (`xmpp cluster limits`)"
         }
         Part::Waiting(_) => {
-            "partly imported: the user's offline queue is full, or half of state_bytes is in use (`xmpp cluster limits`)"
+            "not all fit: the queue of the user is full, or half of state_bytes is used (`xmpp cluster limits`)"
         }
-        Part::ArchivePreferences(_) => "the archive budget is exhausted (`xmpp cluster limits`)",
+        Part::ArchivePreferences(_) => "the budget of archive is used up (`xmpp cluster limits`)",
     }
 }
 

@@ -37,10 +37,7 @@ impl Converter {
     ) -> Result<Message, String> {
         let (time, now) = (given.time.unix_ms(), self.now.unix_ms());
         if time > now {
-            return Err(
-                "the message's timestamp is in the future: check the clocks, and import again"
-                    .to_owned(),
-            );
+            return Err("its time is in the future: check the clocks, and import again".to_owned());
         }
         if self
             .archive
@@ -48,18 +45,18 @@ impl Converter {
             .is_some_and(|days| time + u64::from(days) * DAY < now)
         {
             return Err(
-                "the message is older than the archive's retention period (see `xmpp chat show`)"
+                "it is older than the days for which the archive keeps messages (`xmpp chat status`)"
                     .to_owned(),
             );
         }
         if !(1..=ID_BYTES).contains(&given.id.len()) {
-            return Err("the message id must have 1 to 256 bytes".to_owned());
+            return Err("its id must have 1 to 256 bytes".to_owned());
         }
         xml::text(&given.id)?;
         let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain())?;
         let from = stanza.from.get_or_insert_with(|| owner.clone());
         if is_room && from.bare_str() != owner.as_str() {
-            return Err("the message is not from an occupant of its room".to_owned());
+            return Err("it is not from an occupant of its room".to_owned());
         }
         stanza.to = if is_room {
             None

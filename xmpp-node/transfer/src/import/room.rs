@@ -42,7 +42,7 @@ pub(super) fn convert(
             Some((jid, nick)) => drop(room.nicks.insert(jid.bare_str().to_owned(), nick)),
             None => omissions.note(
                 None,
-                "only a reserved nickname is skipped, because it is invalid or does not belong to a member"
+                "only a reserved nick is left out, which is not valid or belongs to no member"
                     .to_owned(),
             ),
         }

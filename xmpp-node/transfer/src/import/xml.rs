@@ -19,8 +19,8 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
     }
     match framer.next_frame().and_then(|_| framer.next_frame()) {
         Ok(Some(Frame::Element(element))) if framer.is_empty() => Ok(element),
-        Ok(_) => Err("the XML is not a single complete element".to_owned()),
-        Err(error) => Err(format!("the XML is not allowed in an XMPP stream: {error}")),
+        Ok(_) => Err("its XML is not one whole element".to_owned()),
+        Err(error) => Err(format!("a stream may not have its XML: {error}")),
     }
 }
 
@@ -39,11 +39,9 @@ pub(super) fn stanza(text: &str, kind: Kind, ids_of: &str) -> Result<Stanza, Str
         .flatten();
     let stanza = parsed
         .filter(|it| it.kind == kind)
-        .ok_or_else(|| format!("the element is not a <{kind}/> in the jabber:client namespace"))?;
+        .ok_or_else(|| format!("it is no <{kind}/> of jabber:client"))?;
     match stanza.from_fault.or(stanza.to_fault) {
-        Some(fault) => Err(format!(
-            "the sender or recipient is not a valid address: {fault}"
-        )),
+        Some(fault) => Err(format!("its sender or recipient is no address: {fault}")),
         None => Ok(stanza),
     }
 }
@@ -54,7 +52,7 @@ pub(super) fn text(text: &str) -> Result<(), String> {
         it < ' ' && !matches!(it, '\t' | '\n' | '\r') || matches!(it, '\u{fffe}' | '\u{ffff}')
     };
     if text.contains(is_bad) {
-        Err("a name or text contains a character that XML does not allow".to_owned())
+        Err("a name or a text has a character that XML may not have".to_owned())
     } else {
         Ok(())
     }

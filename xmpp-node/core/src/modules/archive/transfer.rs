@@ -129,7 +129,7 @@ pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Opt
 pub(in crate::modules) fn preferences_fault(prefs: &Child<'_>) -> Option<&'static str> {
     Preferences::read(prefs)
         .err()
-        .map(|_| "archive preferences must have a default and at most 1000 addresses, all valid")
+        .map(|_| "the preferences of an archive need a default, and may have 1000 valid addresses")
 }
 
 /// Stores the preferences of a user, and `replaces` those that exist.

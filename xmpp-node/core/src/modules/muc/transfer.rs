@@ -45,10 +45,10 @@ impl RoomData {
         let affiliations = self.room().affiliations;
         if affiliations.len() > AFFILIATIONS || affiliations.bytes() > AFFILIATION_BYTES {
             return Some(
-                "a room is limited to 1000 affiliations and 128 KiB of affiliation data: remove some affiliations and export again",
+                "a room may have 1000 affiliations of 128 KiB together: remove some, and export again",
             );
         }
-        (self.subject.len() > PRESENCE_BYTES).then_some("a room subject is limited to 16 KiB")
+        (self.subject.len() > PRESENCE_BYTES).then_some("the subject of a room may have 16 KiB")
     }
 
     pub(in crate::modules) fn cost(&self) -> u64 {

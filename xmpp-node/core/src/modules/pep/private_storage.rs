@@ -32,9 +32,9 @@ pub(super) fn put(
 /// Why an element of another server cannot be stored, whatever else its user has.
 pub(in crate::modules) fn import_fault(element: &Child<'_>) -> Option<&'static str> {
     match key(element) {
-        None => Some("a private storage element must declare a namespace"),
+        None => Some("an element of private storage needs a namespace of its own"),
         Some(key) if key != KEY && element.whole.len() as u64 + OVERHEAD > STORED_BYTES => {
-            Some("private storage is limited to 128 KiB")
+            Some("private storage may have 128 KiB")
         }
         Some(_) => None,
     }

@@ -45,7 +45,7 @@ pub enum Text {
 impl PepNode {
     pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
         if !(1..=NAME_BYTES).contains(&self.name.len()) {
-            return Some("a PEP node name must be 1 to 1023 bytes long");
+            return Some("the name of a node must have 1 to 1023 bytes");
         }
         Config::imported(&self.name, &self.config).err()?.text
     }
@@ -56,11 +56,11 @@ impl PepNode {
         let is = |name: &str| parsed(payload).is_some_and(|it| it.name == name);
         match self.name.as_str() {
             _ if !(1..=NAME_BYTES).contains(&id.len()) => {
-                Some("an item ID must be 1 to 1023 bytes long")
+                Some("the id of an item must have 1 to 1023 bytes")
             }
-            _ if self.items.len() >= ITEMS.into() => Some("a PEP node is limited to 2000 items"),
+            _ if self.items.len() >= ITEMS.into() => Some("a node may have 2000 items"),
             bookmarks::NODE | avatar::METADATA if payload.len() > READ_BYTES => {
-                Some("a bookmark or avatar metadata item is limited to 16 KiB")
+                Some("a bookmark, or the metadata of an avatar, may have 16 KiB")
             }
             bookmarks::NODE if !is("conference") => Some("a bookmark must be a <conference/>"),
             bookmarks::LEGACY if !is("storage") => Some("a list of bookmarks must be a <storage/>"),

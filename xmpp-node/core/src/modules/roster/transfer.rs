@@ -29,11 +29,11 @@ impl Tally {
                 .chain([&contact.name])
                 .any(|it| it.len() > TEXT_BYTES)
         {
-            return Err("a contact is limited to 32 groups, and each name to 1023 bytes");
+            return Err("a contact may have 32 groups, and names of 1023 bytes");
         }
         let fits = self.add(contact.item_bytes(jid), (CONTACTS, LIST_BYTES));
         fits.then_some(())
-            .ok_or("a roster is limited to 1000 contacts and 128 KiB")
+            .ok_or("a roster may have 1000 contacts and 128 KiB")
     }
 }
 
