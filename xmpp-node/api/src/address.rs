@@ -17,7 +17,7 @@ pub struct HostPort {
 }
 
 impl HostPort {
-    /// Puts an address together.
+    /// Creates an address from a host and a port.
     ///
     /// # Errors
     /// [`AddressError`] if the host is neither a name of letters, digits, `-`, `_` and `.`, nor an IP address,
@@ -40,7 +40,7 @@ impl HostPort {
         })
     }
 
-    /// Reads `host:port`; where no port is given, `default_port` is taken.
+    /// Parses `host:port`. The port defaults to `default_port`.
     ///
     /// # Errors
     /// [`AddressError`], as for [`Self::new`].
@@ -104,10 +104,10 @@ impl<'de> Deserialize<'de> for HostPort {
     }
 }
 
-/// Why a text is not an address; the caller's input is at fault.
+/// An error from parsing an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddressError {
-    /// The host is empty, too long, or holds characters that no name has.
+    /// The host is empty, too long, or contains invalid characters.
     Host,
     /// The port is missing.
     NoPort,
@@ -127,7 +127,7 @@ impl fmt::Display for AddressError {
 
 impl std::error::Error for AddressError {}
 
-/// Host and port of a text; a bare IPv6 address has no port.
+/// Splits a string into host and port; a bare IPv6 address has no port.
 fn split(text: &str) -> Result<(&str, Option<u16>), AddressError> {
     let (host, port) = if let Some(rest) = text.strip_prefix('[') {
         let (host, after) = rest.split_once(']').ok_or(AddressError::Host)?;

@@ -67,22 +67,22 @@ pub use self::web_accounts::{WebAccount, WebRole};
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus, OverriddenKey};
 
-/// A member, named or identified.
+/// A member, specified by name or ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Member {
-    /// By its name.
+    /// The member's name.
     Name(String),
-    /// By its identity.
+    /// The member's ID.
     Id(NodeId),
 }
 
 declare::responses! {
     /// The node's status.
     Status(Box<NodeStatus>),
-    /// What the members have.
+    /// The log positions of the reachable members.
     Survivors(Survivors),
-    /// Whether something is allowed.
+    /// Whether an operation is allowed.
     Decision(Decision),
     /// One bridge.
     Bridge(Bridge),
@@ -106,27 +106,27 @@ declare::responses! {
     Limits(ClusterLimits),
     /// The contact addresses.
     Contacts(Contacts),
-    /// All domains of users, beginning with the first one.
+    /// All user domains, starting with the first domain.
     Domains(Vec<DomainStatus>),
     /// Jitsi Meet.
     Jitsi(Box<JitsiDetails>),
-    /// The services for chat.
+    /// The chat services.
     Chat(Box<Chat>),
-    /// The pending erasures, by their deadlines.
+    /// The pending erasures, sorted by deadline.
     Erasures(Vec<PendingErasure>),
-    /// What an erasure would remove.
+    /// The amount of data that an erasure would remove.
     ErasureSize(ErasureSize),
     /// The top consumers of each resource.
     TopConsumers(Vec<TopConsumers>),
-    /// The messages that a search has found.
+    /// The results of a message search.
     Messages(MessagePage),
     /// An uploaded file.
     File(UploadedFile),
     /// The addresses of rooms.
     RoomAddresses(Vec<String>),
-    /// The settings of uploads.
+    /// The upload settings.
     Upload(Box<UploadState>),
-    /// What has become of an import.
+    /// The result of an import.
     Imported(Box<Imported>),
     /// A page of an export.
     Exported(Box<Exported>),
@@ -140,16 +140,16 @@ declare::responses! {
     Invitation(Box<Invitation>),
 }
 
-/// What a reload has left as it was.
+/// The settings that a reload did not apply.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reloaded {
     /// The keys that have changed in the configuration file since the node started, sorted.
     #[serde(default)]
     pub need_restart: Vec<String>,
-    /// A key or value in the file that this release does not know, and with which it would not start.
+    /// An unrecognized key or value in the file, which would prevent this release from starting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<String>,
-    /// The keys of the file that the cluster overrides. A restart does not put them into force.
+    /// The keys in the file that the cluster overrides. They have no effect, even after a restart.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,
 }
@@ -163,10 +163,10 @@ impl From<Reloaded> for Response {
     }
 }
 
-/// Whether something is allowed, and why.
+/// Whether an operation is allowed, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Decision {
-    /// Whether it is allowed.
+    /// Whether the operation is allowed.
     pub allowed: bool,
     /// The reason.
     pub reason: String,
@@ -177,32 +177,32 @@ pub struct Decision {
 pub struct Bridge {
     /// Name of the bridge.
     pub name: String,
-    /// The domain that it is under.
+    /// The bridge's parent domain.
     pub domain: String,
-    /// The bridge's secrets, one or two, the newest last. In the answer to `put_bridge` and `rotate_bridge`: the new one.
+    /// The bridge's secrets (one or two), newest last. `put_bridge` and `rotate_bridge` return only the new secret.
     pub secrets: Vec<BridgeSecret>,
     /// Limits that apply to this bridge alone.
     #[serde(default, skip_serializing_if = "BridgeLimits::is_empty")]
     pub limits: BridgeLimits,
-    /// Whether several connections may serve it at once.
+    /// Whether the bridge allows multiple concurrent connections.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
 }
 
-/// Limits of one bridge; the configuration of the cluster applies where one is absent.
+/// The limits of one bridge. Omitted limits default to the cluster's configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeLimits {
     /// Rate limit in stanzas per second, 1 to 1 000 000. Excess stanzas are delayed, not rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stanzas_per_second: Option<u32>,
-    /// Bytes that a node reads from it per second. 1 024 to 1 073 741 824.
+    /// Rate limit for data from the bridge in bytes per second, 1 024 to 1 073 741 824.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<u64>,
-    /// Stanzas that may wait for it; no more than `limits.session_queue_stanzas`. 1 to 1 000 000.
+    /// Maximum number of queued stanzas, 1 to 1 000 000. `limits.session_queue_stanzas` also applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_stanzas: Option<u32>,
-    /// Bytes that may wait for it; no more than `limits.session_queue_bytes`. 65 536 to 268 435 456.
+    /// Maximum number of queued bytes, 65 536 to 268 435 456. `limits.session_queue_bytes` also applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_bytes: Option<u64>,
 }
@@ -218,17 +218,17 @@ impl BridgeLimits {
 /// A user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct User {
-    /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
+    /// Name of the user: the part before `@` in the first domain, otherwise the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
     /// The bound resources, including those that may be resumed.
     pub resources: Vec<String>,
-    /// Stanzas that wait until a resource is available.
+    /// Number of stanzas queued for offline delivery.
     pub waiting: u64,
 }
 
-/// A bridge that a joining node knows already.
+/// A bridge that a joining node expects to exist in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KnownBridge {
@@ -242,9 +242,9 @@ pub struct KnownBridge {
 /// One secret of a bridge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BridgeSecret {
-    /// Counts up with each new secret of this bridge, from 1.
+    /// The generation number, which starts at 1 and increases with each new secret of the bridge.
     pub generation: u64,
-    /// The secret, if it was asked for.
+    /// The secret, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Secret>,
 }

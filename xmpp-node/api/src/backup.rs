@@ -9,46 +9,46 @@ use crate::admin::Secret;
 use crate::status::StoreBackend;
 use crate::time::Timestamp;
 
-/// What a person needs to choose a backup.
+/// The metadata that identifies a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Label {
-    /// When it was made.
+    /// When the backup was created.
     pub made: Timestamp,
     /// The XMPP domain.
     pub domain: String,
     /// The level of the cluster. A release that does not support it cannot read the backup.
     pub level: u16,
-    /// The release of the node that made it.
+    /// The release of the node that created the backup.
     pub release: String,
 }
 
 /// The first line of a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contents {
-    /// What the file also says in clear.
+    /// The metadata, which the file also contains unencrypted.
     #[serde(flatten)]
     pub label: Label,
-    /// The id of the cluster. A restored cluster gets another one.
+    /// The cluster ID. A restored cluster gets a new ID.
     pub cluster: String,
     /// The index of the last log entry that the state contains.
     pub applied: u64,
-    /// Bridges.
+    /// Number of bridges.
     pub bridges: u64,
-    /// Users.
+    /// Number of users.
     pub users: u64,
-    /// Stanzas that wait for bridges and users.
+    /// Number of stanzas queued for bridges and users.
     pub waiting: u64,
-    /// The store, if the cluster has one. Its rows then stand between this line and the state.
+    /// The store, if the cluster has one. Its rows follow this line and precede the state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreContents>,
-    /// The key that seals the secrets in the state: 64 hexadecimal digits.
+    /// The key that encrypts the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
-    /// The CA that clients and bridges trust, if the cluster has its own. Releases before 0.4.0 ignore it.
+    /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0 ignore this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain_ca: Option<DomainCa>,
 }
 
-/// The CA that `xmpp init` has made for clients and bridges.
+/// The CA that `xmpp init` created for clients and bridges.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DomainCa {
     /// The CA's certificate in PEM.
@@ -57,14 +57,14 @@ pub struct DomainCa {
     pub key: Secret,
 }
 
-/// The store of which a backup has all rows.
+/// The store included in a backup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreContents {
-    /// The database that had them. A restored cluster always begins with SQLite.
+    /// The source database. A restored cluster always starts with SQLite.
     pub backend: StoreBackend,
-    /// The bytes that they took there.
+    /// Size of the source database in bytes.
     pub bytes: u64,
 }
 
-/// The longest first line, bytes.
+/// Maximum length of the first line, in bytes.
 pub const MAX_LINE_BYTES: usize = 16 * 1024;

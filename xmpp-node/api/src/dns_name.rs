@@ -5,16 +5,16 @@
 
 use serde::{Deserialize as _, Deserializer};
 
-/// The form in which a DNS name is stored and compared: in lower case, without the dot at its end and blanks around it.
+/// Normalizes a DNS name for storage and comparison: lower case, without a trailing dot or surrounding whitespace.
 #[must_use]
 pub fn normal(text: &str) -> String {
     text.trim().trim_end_matches('.').to_ascii_lowercase()
 }
 
-/// Reads a name as [`normal`] writes it; for `serde(deserialize_with)`.
+/// Deserializes a name and applies [`normal`]; for `serde(deserialize_with)`.
 ///
 /// # Errors
-/// If the value is no string.
+/// The value is not a string.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     String::deserialize(deserializer).map(|text| normal(&text))
 }

@@ -9,7 +9,7 @@ use crate::time::Timestamp;
 /// When [`sample`] was taken.
 pub const NOW: Timestamp = Timestamp::from_unix_ms(1_700_000_000_000);
 
-/// The status of node `number` of three that are well, counted from 1: `xmpp1` leads, nothing is attached.
+/// The status of node `number` (from 1) in a healthy three-node cluster with leader `xmpp1` and no sessions.
 ///
 /// # Panics
 /// Never: the addresses are well-formed.

@@ -12,15 +12,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub mod duration_text {
     use super::*;
 
-    /// Writes the largest unit that holds the duration in a whole number.
+    /// Serializes the duration in the largest unit that gives a whole number.
     ///
     /// # Errors
-    /// Only those of the serializer.
+    /// The serializer fails.
     pub fn serialize<S: Serializer>(value: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&format(*value))
     }
 
-    /// Reads what [`super::parse_duration`] accepts.
+    /// Deserializes a duration with [`super::parse_duration`].
     ///
     /// # Errors
     /// The text is not a whole number followed by `ms`, `s`, `m` or `h`.
@@ -28,14 +28,14 @@ pub mod duration_text {
         parse_duration(&String::deserialize(deserializer)?).map_err(D::Error::custom)
     }
 
-    /// The same for a key that may be left out.
+    /// The same format for optional keys.
     pub mod optional {
         use super::*;
 
         /// Writes the duration, if there is one.
         ///
         /// # Errors
-        /// Only those of the serializer.
+        /// The serializer fails.
         pub fn serialize<S: Serializer>(
             value: &Option<Duration>,
             serializer: S,
@@ -46,7 +46,7 @@ pub mod duration_text {
         /// Reads a duration.
         ///
         /// # Errors
-        /// The text is no duration.
+        /// The text is not a valid duration.
         pub fn deserialize<'de, D: Deserializer<'de>>(
             deserializer: D,
         ) -> Result<Option<Duration>, D::Error> {
@@ -70,7 +70,7 @@ pub mod duration_text {
 /// Reads one whole number and one unit: `150ms`, `30s`, `5m`, `1h`.
 ///
 /// # Errors
-/// [`TimeError::Duration`] for anything else, also for a number without a unit.
+/// [`TimeError::Duration`] for any other input, including a number without a unit.
 pub fn parse_duration(text: &str) -> Result<Duration, TimeError> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
@@ -92,13 +92,13 @@ pub struct Timestamp {
 }
 
 impl Timestamp {
-    /// The present time by the clock of this machine.
+    /// The current system time.
     #[must_use]
     pub fn now() -> Self {
         SystemTime::now().into()
     }
 
-    /// The time so many milliseconds after the epoch; at most the end of the year 9999.
+    /// Creates a timestamp from milliseconds since the epoch, capped at the end of the year 9999.
     #[must_use]
     pub const fn from_unix_ms(unix_ms: u64) -> Self {
         Self {
@@ -112,14 +112,14 @@ impl Timestamp {
         self.unix_ms
     }
 
-    /// The time in a form for people, in UTC: `2020-Jan-01 00:07:58`.
+    /// The time in human-readable form, in UTC: `2020-Jan-01 00:07:58`.
     #[must_use]
     pub fn shown(self) -> String {
         self.civil().strftime("%Y-%b-%d %H:%M:%S").to_string()
     }
 
-    /// Date and time of day in UTC. `jiff::Timestamp` ends a day before the year 9999 does, and certificates without an end
-    /// have the last second of it.
+    /// Date and time in UTC. `jiff::Timestamp` cannot represent the last day of the year 9999, but certificates that never expire
+    /// use the last second of that year.
     fn civil(self) -> DateTime {
         EPOCH.saturating_add(Duration::from_millis(self.unix_ms))
     }
@@ -141,7 +141,7 @@ impl fmt::Display for Timestamp {
 impl FromStr for Timestamp {
     type Err = TimeError;
 
-    /// Reads `YYYY-MM-DDThh:mm:ss[.fff]Z`, nothing looser.
+    /// Parses exactly the format `YYYY-MM-DDThh:mm:ss[.fff]Z`.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let civil = text.strip_suffix('Z').map(str::parse::<DateTime>);
         let civil = civil.and_then(Result::ok).ok_or(TimeError::Timestamp)?;
@@ -170,7 +170,7 @@ impl<'de> Deserialize<'de> for Timestamp {
     }
 }
 
-/// Why a text is no duration or timestamp.
+/// An error from parsing a duration or timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeError {
     /// Not a whole number with one of the units.

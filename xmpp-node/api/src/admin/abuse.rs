@@ -6,22 +6,22 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use crate::time::Timestamp;
 
-/// A search in the archive of a user or a room, and in the history of that room. All given conditions must hold.
+/// A search in a user's archive, or in a room's archive and history. Messages must match all given conditions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MessageSearch {
     /// The address of the user or the room. A name without `@` is a user of the first domain.
     pub owner: String,
-    /// The id of the message, which clients know as its `stanza-id`.
+    /// The message ID, which clients receive as `stanza-id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// For a user, the address of the other party. For a room, the nick of the sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with: Option<String>,
-    /// Words that the body contains, in upper or lower case. They are not logged.
+    /// Case-insensitive text to find in the body. The text is not logged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Secret>,
-    /// The latest time.
+    /// Excludes messages after this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// The maximum number of messages, 1 to 100; by default 20.
@@ -29,12 +29,12 @@ pub struct MessageSearch {
     pub limit: Option<u32>,
 }
 
-/// The newest messages that a search has found.
+/// The newest messages that match a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessagePage {
     /// The messages, oldest first.
     pub messages: Vec<MessageSummary>,
-    /// Whether there may be older ones.
+    /// Whether older matching messages may exist.
     pub more: bool,
 }
 
@@ -43,31 +43,31 @@ pub struct MessagePage {
 pub struct MessageSummary {
     /// The message's id. The archives of sender and recipient have different ids for one message.
     pub id: String,
-    /// When it was accepted.
+    /// When the message was accepted.
     pub time: Timestamp,
     /// The message's sender; in a room, the address of the room with the nick.
     pub from: String,
     /// The message's recipient, unless it was sent to a whole room.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
-    /// The first 500 characters of its body, or else of its subject.
+    /// The first 500 characters of the body, or of the subject if there is no body.
     pub text: String,
 }
 
 /// An uploaded file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UploadedFile {
-    /// The address of the user who has uploaded it.
+    /// The address of the user who uploaded the file.
     pub owner: String,
     /// The file's name.
     pub name: String,
     /// The file's size.
     pub bytes: u64,
-    /// Whether its content is in the bucket, and not in the store.
+    /// Whether the file is in the S3 bucket instead of the store.
     pub in_bucket: bool,
 }
 
-/// Who uses most of one shared resource.
+/// The top consumers of one shared resource.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TopConsumers {
     /// The resource, such as `cpu` or the module of a budget.
@@ -100,7 +100,7 @@ pub struct Consumer {
 }
 
 impl Unit {
-    /// An amount for people. `bytes` writes a size.
+    /// Formats an amount for display. `bytes` formats a size.
     pub fn shown(self, amount: u64, bytes: impl Fn(u64) -> String) -> String {
         match self {
             Self::Bytes => bytes(amount),

@@ -27,7 +27,7 @@ pub(super) fn login(login: &JitsiLogin) -> Option<String> {
     Some(format!("directory={}", directory.described()))
 }
 
-/// Who may log in. A directory receives passwords, so its place is named.
+/// Summarizes the login methods. A directory's location is included because the directory receives passwords.
 pub(super) fn domain(domain: &Domain, keep: &[DomainPart]) -> String {
     let part = |part, new: Option<String>| match keep.contains(&part) {
         true => "kept".to_owned(),
@@ -48,7 +48,7 @@ pub(super) fn domain(domain: &Domain, keep: &[DomainPart]) -> String {
     )
 }
 
-/// Texts, such as the password, appear only by their names.
+/// Text fields, such as the password, are listed without their values.
 pub(super) fn room(settings: &RoomSettings, affiliations: &Affiliations) -> String {
     let settings = serde_json::to_value(settings).unwrap_or_default();
     let settings = settings

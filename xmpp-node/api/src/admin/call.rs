@@ -24,7 +24,7 @@ declare::requests! {
     /// Returns the status of the node and its cluster.
     "status" Status {} -> Box<NodeStatus>,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
-    /// Makes a cluster of this one empty node.
+    /// Creates a single-node cluster on this empty node.
     "initialize" Initialize {
         /// Id of the new cluster; see `cluster.id` of the configuration.
         cluster_id: String,
@@ -42,7 +42,7 @@ declare::requests! {
         role: Admin, writes: true, runs: Locally, check: [known_fault(bridges)], object: [address], change: [];
     /// Connects to other members after all addresses have changed. Returns when all given addresses are reached.
     "reach" Reach {
-        /// Their peer addresses, at least one and at most 32.
+        /// The members' peer addresses, at least one and at most 32.
         addresses: Vec<HostPort>,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [count("addresses", addresses.len(), 1..=MAX_ADDRESSES)],
@@ -65,14 +65,14 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [field("name", name_fault(name))], object: [name],
         change: [];
-    /// Makes exactly these members the voters, in one joint change.
+    /// Replaces the set of voters in one joint consensus change.
     "change_voters" ChangeVoters {
-        /// The voters: at least one, each a member that has caught up. An even number is allowed but gains nothing.
+        /// The voters: one or more members that have caught up. An even number is allowed but adds no fault tolerance.
         ids: BTreeSet<NodeId>,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [count("ids", ids.len(), 1..=MAX_VOTERS)], object: [],
         change: [audit::list(ids)];
-    /// Takes a member out permanently; its identity will not be accepted again.
+    /// Removes a member permanently. Its node ID cannot be reused.
     "remove_member" RemoveMember {
         /// The member to remove.
         member: Member,
@@ -85,14 +85,14 @@ declare::requests! {
         to: Option<Member>,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [audit::member(to.as_ref()?)], change: [];
-    /// Raises the level of the cluster, after which no member can go back to a release that does not support it.
-    /// It also succeeds if the cluster has this level already.
+    /// Raises the cluster level. Members then cannot be downgraded to a release that does not support the level.
+    /// Also succeeds if the cluster is already at this level.
     "raise_level" RaiseLevel {
-        /// The new level: any that all members support.
+        /// The new level, which all members must support.
         to: u16,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [], change: [format!("to={to}")];
-    /// Asks whether a member may be stopped now without losing the quorum.
+    /// Checks whether a member can be stopped now without losing the quorum.
     "may_restart" MayRestart {
         /// Name of the member.
         name: String,
@@ -100,7 +100,7 @@ declare::requests! {
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
     /// Starts or stops draining. A draining node rejects new streams and redirects existing streams.
     "drain" Drain {
-        /// Begin (`true`) or end (`false`).
+        /// `true` starts draining; `false` stops it.
         on: bool,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [format!("on={on}")];
@@ -128,7 +128,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
         change: [];
-    /// Ends the use of a bridge's older secret.
+    /// Revokes the older secret of a bridge.
     "retire_secret" RetireSecret {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -149,13 +149,13 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name), limits_fault(limits)], object: [name],
         change: [];
-    /// Allows several connections to serve a bridge at once, or only one. When sharing
-    /// ends, all connections but the oldest are closed.
+    /// Enables or disables multiple concurrent connections for a bridge. When sharing
+    /// is disabled, all connections except the oldest are closed.
     "share_bridge" ShareBridge {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
         name: String,
-        /// Whether it is shared.
+        /// Whether the bridge is shared.
         shared: bool,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
@@ -166,7 +166,7 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
-    /// Lists the bridges and, if asked for, their secrets.
+    /// Lists the bridges, optionally with their secrets.
     "list_bridges" ListBridges {
         /// Whether to include the secrets.
         #[serde(default)]
@@ -175,11 +175,11 @@ declare::requests! {
         role: if *reveal { Admin } else { Reader }, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the password.
     "put_user" PutUser {
-        /// Name of the user: the whole address, or in the first domain the part before `@`.
+        /// The user's address. The domain can be omitted for the first domain.
         name: String,
         /// The password.
         password: Secret,
-        /// Whether to replace the password of an existing user. Without it, an existing user is an error.
+        /// Whether to replace the password of an existing user. If false, the request fails if the user exists.
         #[serde(default)]
         replace: bool,
     } -> Done,
@@ -228,7 +228,7 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
-    /// Ends one session of a user. Its client may log in again. It also succeeds if there is no such session.
+    /// Ends one session of a user. The client can log in again. Also succeeds if the session does not exist.
     "end_session" EndSession {
         /// Name of the user.
         name: String,
@@ -239,10 +239,10 @@ declare::requests! {
         object: [format!("{name}/{resource}")], change: [];
     /// Enables the default room service or changes its permissions. Changing its domain destroys its rooms.
     "serve_rooms" ServeRooms {
-        /// The domain of the rooms; by default `conference.` and the XMPP domain.
+        /// The domain of the rooms; by default `conference.<XMPP domain>`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
-        /// The addresses that may create rooms, at most 100; by default everybody may.
+        /// The addresses that may create rooms, at most 100; unrestricted by default.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         creators: Vec<String>,
         /// The addresses that own all rooms, at most 100.
@@ -260,13 +260,13 @@ declare::requests! {
     /// Searches for chat rooms.
     "find_rooms" FindRooms(body: Search) -> RoomPage,
         role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [];
-    /// Shows a chat room, with those who are in it.
+    /// Shows a chat room and its occupants.
     "show_room" ShowRoom {
-        /// Name of the room: the whole address, or in the default service the part before `@`.
+        /// The room's address. The domain can be omitted for the default room service.
         name: String,
     } -> RoomDetails,
         role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
-    /// Creates a persistent chat room. An existing room is an error.
+    /// Creates a persistent chat room. Fails if the room exists.
     "create_room" CreateRoom {
         /// Name of the room.
         name: String,
@@ -280,14 +280,14 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)];
-    /// Changes a chat room, wholly or not at all.
+    /// Changes a chat room atomically.
     "set_room" SetRoom {
         /// Name of the room.
         name: String,
-        /// The settings that change.
+        /// The settings to change.
         #[serde(default)]
         settings: RoomSettings,
-        /// The affiliations that change.
+        /// The affiliations to change.
         #[serde(default)]
         affiliations: Affiliations,
     } -> Done,
@@ -300,17 +300,17 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [];
-    /// Shows the limits of queues and the budgets of modules.
+    /// Shows the queue limits and module budgets.
     "show_limits" ShowLimits {} -> ClusterLimits,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Changes them, wholly or not at all.
+    /// Changes queue limits and module budgets atomically.
     "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
         role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
         change: [serde_json::to_string(body).ok()?];
     /// Shows the contact addresses of the service.
     "show_contacts" ShowContacts {} -> Contacts,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Replaces the contact addresses of the purposes that it names.
+    /// Replaces the contact addresses for the specified purposes.
     "set_contacts" SetContacts {
         /// An empty list removes the addresses of a purpose.
         addresses: Contacts,
@@ -338,14 +338,14 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name],
         change: [users.then_some("with its users")?];
-    /// Lists the domains of users.
+    /// Lists the user domains.
     "list_domains" ListDomains {} -> Vec<DomainStatus>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Adds a room service, or replaces its rules. Existing rooms keep their settings.
     "put_room_service" PutRoomService(body: Box<RoomService>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::room_service(body).err()], object: [body.domain],
         change: [];
-    /// Ends a room service and all its rooms.
+    /// Removes a room service and destroys all its rooms.
     "remove_room_service" RemoveRoomService {
         /// The room service's domain.
         domain: String,
@@ -366,27 +366,27 @@ declare::requests! {
     /// Replaces the chat settings, and enables the store if a service requires it. Stored data is kept.
     "set_chat" SetChat(body: Box<Chat>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [chat::check(body)], object: [], change: [];
-    /// Shows the services for chat, without secrets.
+    /// Shows the chat settings, without secrets.
     "show_chat" ShowChat {} -> Box<Chat>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Shows the settings of uploads without secrets, also while uploads are disabled.
+    /// Shows the upload settings without secrets, even if uploads are disabled.
     "show_upload" ShowUpload {} -> Box<UploadState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Shows how much the cluster stores.
+    /// Shows the storage usage of the cluster.
     "show_storage" ShowStorage {} -> Box<Storage>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Reports the usage of the backup volume, so that members can warn before it is full.
     "report_backup_volume" ReportBackupVolume {
         /// Size in bytes of the retained backups plus the next backup.
         needed_bytes: u64,
-        /// The bytes that the cluster's backups take now, plus the free space.
+        /// Current size in bytes of the cluster's backups, plus the free space.
         available_bytes: u64,
     } -> Done,
         role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Moves the store to a database without downtime, or creates it there. Returns when the database is checked; the
     /// status shows the progress. Naming the current database cancels a move and updates its password and CA.
     "move_store" MoveStore {
-        /// The connection URL of PostgreSQL, as for libpq; without it, SQLite on each node.
+        /// The PostgreSQL connection URL in libpq format. If omitted, each node uses SQLite.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         postgresql: Option<Secret>,
         /// The CA certificates of the PostgreSQL server, in PEM format.
@@ -398,26 +398,26 @@ declare::requests! {
     /// Resumes a store that has a gap, accepting the loss of the records that no reachable member has.
     "accept_store_gap" AcceptStoreGap {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
-    /// Takes the targets out of service at once, and erases their data after a grace period. It also succeeds for a target
-    /// that does not exist. Repeating it can only lengthen a grace period, unless that is 0.
+    /// Disables the targets immediately and erases their data after a grace period. Also succeeds for a target that
+    /// does not exist. A repeated request can extend the grace period or set it to 0, but cannot otherwise shorten it.
     "schedule_erasure" ScheduleErasure {
-        /// At most 1000.
+        /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
-        /// The grace period, at most ten years. With 0, the data is erased at once.
+        /// The grace period, at most ten years. 0 erases the data immediately.
         grace_seconds: u64,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [grace_fault(*grace_seconds), targets_fault(targets)],
         object: [audit::list(targets)], change: [];
-    /// Puts targets back into service with all their data. It also succeeds for one whose erasure is not pending.
+    /// Cancels pending erasures and restores the targets with all their data. Also succeeds if no erasure is pending.
     "cancel_erasure" CancelErasure {
-        /// At most 1000.
+        /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
         change: [];
     /// Erases pending targets immediately, including the users of a domain. Other targets are ignored.
     "erase_now" EraseNow {
-        /// At most 1000.
+        /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
@@ -429,21 +429,21 @@ declare::requests! {
     "measure_erasure" MeasureErasure(body: ErasureScope) -> ErasureSize,
         role: Reader, writes: false, runs: CaughtUp, check: [targets_fault(&body.targets), rooms_fault(&body.rooms)],
         object: [], change: [];
-    /// Locks all devices of a user out in one step: ends their sessions and push registrations, and replaces the password or
+    /// Locks out all devices of a user in one step: ends their sessions and push registrations, and replaces the password or
     /// disables the user.
     "lock_out_user" LockOutUser {
         /// Name of the user.
         name: String,
-        /// The new password. Without one the user is disabled, which is the only choice in a domain with a directory.
+        /// The new password. If omitted, the user is disabled. Must be omitted in a domain with a directory.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         password: Option<Secret>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), field("password", password.as_ref().and_then(secret_fault))], object: [name],
         change: [];
-    /// Shows who uses most of the CPU time and of each budget.
+    /// Shows the top consumers of CPU time and of each budget.
     "top_consumers" TopConsumers {
-        /// The maximum number for each resource, 1 to 100; by default 5.
+        /// Maximum number of consumers per resource, 1 to 100; by default 5.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<u32>,
     } -> Vec<super::TopConsumers>,
@@ -455,7 +455,7 @@ declare::requests! {
     "delete_message" DeleteMessage {
         /// The address of the user or the room.
         owner: String,
-        /// The id of the message there.
+        /// The message ID in the archive or history of `owner`.
         id: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
@@ -466,31 +466,31 @@ declare::requests! {
         url: Secret,
     } -> UploadedFile,
         role: Admin, writes: false, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
-    /// Deletes an uploaded file, in the store or in the bucket.
+    /// Deletes an uploaded file from the store or the S3 bucket.
     "delete_file" DeleteFile {
         /// The file's URL.
         url: Secret,
     } -> UploadedFile,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
-    /// Deletes the messages that wait for a user, and sends errors to their senders.
+    /// Deletes a user's offline messages and returns errors to their senders.
     "delete_offline_messages" DeleteOfflineMessages {
         /// Name of the user.
         name: String,
-        /// Only those from this bare address or domain.
+        /// If set, only messages from this bare address or domain are deleted.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Lists the rooms of one creator.
     "list_created_rooms" ListCreatedRooms {
-        /// The creator, as `top_consumers` names it.
+        /// The creator, as listed by `top_consumers`.
         creator: String,
     } -> Vec<String>,
         role: Reader, writes: false, runs: CaughtUp, check: [abuse::text("creator", creator)], object: [creator],
         change: [];
     /// Destroys all rooms of one creator.
     "destroy_created_rooms" DestroyCreatedRooms {
-        /// The creator, as `top_consumers` names it.
+        /// The creator, as listed by `top_consumers`.
         creator: String,
     } -> Vec<String>,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("creator", creator)], object: [creator],
@@ -504,7 +504,7 @@ declare::requests! {
     "export" Export {
         /// The bare address of the user or the room.
         owner: String,
-        /// The value of `next` in the page before.
+        /// The value of `next` from the previous page.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> Box<Exported>,
@@ -517,14 +517,14 @@ declare::requests! {
     /// Creates an invitation with which additional hosts can join.
     "invite" Invite(body: Box<super::Invite>) -> Box<Invitation>,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
-    /// Reads settings with their secrets, so that the caller can change a part of them.
+    /// Returns settings including their secrets, so that the caller can perform a partial update.
     "reveal_settings" RevealSettings {
         /// The domain whose settings are included; by default none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
     } -> Box<Settings>,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [domain.as_ref()?], change: [];
-    /// Adds or changes an account of the web pages on all members, and ends its sessions.
+    /// Adds or changes a web account on all members, and ends the account's sessions.
     "put_web_account" PutWebAccount {
         /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
         name: String,
@@ -536,7 +536,7 @@ declare::requests! {
         role: Option<WebRole>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
-    /// Removes an account of the web pages from all members and their files. It also succeeds for an unknown name.
+    /// Removes a web account from all members and their password files. Also succeeds if the account does not exist.
     "remove_web_account" RemoveWebAccount {
         /// The account's name.
         name: String,

@@ -14,9 +14,9 @@ pub struct Chat {
     pub archive: bool,
     /// Archive retention in days, 1 to 36500. By default, messages are kept indefinitely.
     pub archive_days: Option<u32>,
-    /// The bytes of messages and other rows that one user may add to the store in a day. Default 100 MiB.
+    /// Daily quota per user for messages and other data added to the store, in bytes. Default 100 MiB.
     pub archive_daily_bytes: Option<u64>,
-    /// Whether users have PEP (XEP-0163), and with it OMEMO, bookmarks, avatars and vCards.
+    /// Whether to enable PEP (XEP-0163), which OMEMO, bookmarks, avatars and vCards require.
     pub pep: bool,
     /// File upload settings (XEP-0363). If omitted, uploads are disabled.
     pub upload: Option<Upload>,
@@ -40,7 +40,7 @@ impl Default for Chat {
     }
 }
 
-/// The upload of files.
+/// File upload settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Upload {
@@ -52,9 +52,9 @@ pub struct Upload {
     pub daily_bytes: Option<u64>,
     /// Maximum total size of all files. Default 4 GiB, or no limit with an S3 bucket.
     pub total_bytes: Option<u64>,
-    /// The days after which files are erased. Default 30.
+    /// File retention in days. Default 30.
     pub days: u32,
-    /// The bucket for the files. By default they are in the store.
+    /// The S3 bucket for the files. By default, files are kept in the store.
     pub bucket: Option<UploadBucket>,
 }
 
@@ -98,21 +98,21 @@ impl Upload {
     }
 }
 
-/// A bucket of S3 for uploaded files.
+/// An S3 bucket for uploaded files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UploadBucket {
-    /// The URL of the service, which clients must reach too.
+    /// The URL of the S3 endpoint, which must also be reachable by clients.
     pub endpoint: String,
     /// The name of the bucket.
     pub name: String,
     /// The bucket's region. Default `us-east-1`.
     #[serde(default)]
     pub region: Option<String>,
-    /// The folder in the bucket, such as `chat/files`. By default there is none. Needs level 6.
+    /// The key prefix in the bucket, such as `chat/files`; none by default. Requires level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefix: Option<String>,
-    /// CAs in PEM that nodes trust for the endpoint, in addition to those of their system. Needs level 6.
+    /// CA certificates in PEM format to trust for the endpoint, in addition to the system CAs. Requires level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The id of the access key.

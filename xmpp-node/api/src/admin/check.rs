@@ -14,20 +14,20 @@ use super::{
 };
 use crate::config::{Fault, domain_fault, international_fault, name_fault};
 
-/// The longest name of a user, bytes (RFC 7622, 3.3).
+/// Maximum length of a user name in bytes (RFC 7622, 3.3).
 pub const MAX_USER_BYTES: usize = 1023;
-/// The longest accepted secret of a bridge or password of a user, in bytes.
+/// Maximum length of a bridge secret or user password, in bytes.
 pub const MAX_SECRET_BYTES: usize = 1024;
-/// The most voters that a change may ask for; no group gains from more.
+/// Maximum number of voters in a membership change; more voters have no benefit.
 pub const MAX_VOTERS: usize = 16;
-/// The most addresses at which a member may look for others: a cluster has no more members.
+/// Maximum number of peer addresses in a request; sufficient for the largest cluster.
 pub(super) const MAX_ADDRESSES: usize = 32;
-/// The most addresses that may create rooms, or own all of them; also the affiliations that one request changes.
+/// Maximum number of room creators, of service-wide owners, and of affiliation changes per request.
 pub(super) const MAX_ROOM_LISTS: usize = 100;
-/// The most bridges that a joining node may name; a cluster cannot have more.
+/// Maximum number of bridges in a join request, which is also the maximum per cluster.
 const MAX_KNOWN_BRIDGES: usize = 4096;
 
-/// With the highest budgets for all modules, a snapshot still has a size that nodes accept.
+/// The range of a budget. Snapshots stay within their size limit even if all budgets are at the maximum.
 const BUDGET_BYTES: RangeInclusive<u64> = 1 << 16..=8 << 30;
 
 pub(super) fn first<const N: usize>(faults: [Option<Fault>; N]) -> Option<Fault> {
@@ -145,7 +145,7 @@ fn user_fault(name: &str) -> Option<&'static str> {
     (!good).then_some("must have 1 to 1023 bytes, and neither '@' nor '/': it is the part of the address before '@'")
 }
 
-/// The same for the name of a user or a room, which may be followed by `@` and a domain.
+/// Validates a user or room name, optionally followed by `@` and a domain.
 pub(super) fn address_fault(name: &str) -> Option<&'static str> {
     match name.split_once('@') {
         Some((local, domain)) if domain_fault(&domain.to_ascii_lowercase()).is_none() => {
@@ -169,7 +169,7 @@ pub(super) fn search_fault(search: &Search) -> Option<Fault> {
     }
 }
 
-/// Anybody gets the addresses in one answer, so they are few and short.
+/// The addresses are public and returned in one response, so their number and length are limited.
 pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
     let is_uri = |uri: &String| {
         let (scheme, rest) = uri.split_once(':').unwrap_or_default();
@@ -182,7 +182,7 @@ pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
 }
 
 impl RoomSettings {
-    /// The first field that is out of bounds, with the rule that it breaks.
+    /// The first field that is out of range, with the rule that it violates.
     #[must_use]
     pub fn fault(&self) -> Option<Fault> {
         room_fault(self)

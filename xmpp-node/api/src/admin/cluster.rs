@@ -8,17 +8,17 @@ use serde::{Deserialize, Serialize};
 /// Queue limits and module budgets. The limits correspond to the keys of the same names in `[limits]`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterLimits {
-    /// Stanzas that may wait for one session.
+    /// Maximum number of stanzas queued for one session.
     pub session_queue_stanzas: u64,
-    /// Bytes that may wait for one session.
+    /// Maximum number of bytes queued for one session.
     pub session_queue_bytes: u64,
-    /// Bytes that may wait for all sessions together.
+    /// Maximum number of bytes queued for all sessions together.
     pub state_bytes: u64,
-    /// The budgets by the names of their modules.
+    /// The budgets by module name.
     pub budgets: BTreeMap<String, Budget>,
 }
 
-/// The bytes that a module stores, and may store.
+/// The usage and limit of a module, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Budget {
     /// The bytes in use.
@@ -31,15 +31,15 @@ pub struct Budget {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitChange {
-    /// Stanzas that may wait for one session.
+    /// Maximum number of stanzas queued for one session.
     pub session_queue_stanzas: Option<usize>,
-    /// Bytes that may wait for one session.
+    /// Maximum number of bytes queued for one session.
     pub session_queue_bytes: Option<usize>,
-    /// Bytes that may wait for all sessions together.
+    /// Maximum number of bytes queued for all sessions together.
     pub state_bytes: Option<usize>,
-    /// Bytes by the names of modules; `null` restores the default, a quarter of `state_bytes`.
+    /// Budgets in bytes by module name; `null` restores the default, a quarter of `state_bytes`.
     pub budgets: BTreeMap<String, Option<u64>>,
 }
 
-/// URIs by their purposes (XEP-0157), such as `admin` and `abuse`.
+/// Contact URIs by purpose (XEP-0157), such as `admin` and `abuse`.
 pub type Contacts = BTreeMap<String, Vec<String>>;

@@ -6,15 +6,15 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use crate::time::Timestamp;
 
-/// Who checks the log-ins of a domain.
+/// The external service that authenticates the users of a domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Directory {
     /// An LDAP server, or Active Directory.
     Ldap(Box<Ldap>),
-    /// An issuer of OpenID Connect.
+    /// An OpenID Connect provider.
     Oidc(Box<Oidc>),
-    /// A web service of one's own.
+    /// A custom web service.
     Hook(Box<Hook>),
 }
 
@@ -37,12 +37,12 @@ impl Directory {
 pub struct Ldap {
     /// 1 to 8 servers with the same data, each `ldaps://HOST[:PORT]` or `ldap://HOST[:PORT]`.
     pub urls: Vec<String>,
-    /// How connections are protected.
+    /// The TLS mode.
     pub tls: LdapTls,
-    /// The CAs in PEM that the servers' certificates come from; by default those of the system.
+    /// CA certificates in PEM format for verifying the server. Defaults to the system CAs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// The account that searches; by default searches are anonymous.
+    /// The DN of the account used for searches; by default searches are anonymous.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_dn: Option<String>,
     /// The bind account's password.
@@ -59,7 +59,7 @@ pub struct Ldap {
     /// The base DN for group searches; by default `base`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group_base: Option<String>,
-    /// A filter for the groups whose members may log in; by default all users may.
+    /// A filter for the groups whose members may log in; unrestricted by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub login_groups: Option<String>,
     /// A filter for the groups whose members have each other in their rosters.
@@ -89,7 +89,7 @@ impl Default for Ldap {
 }
 
 impl Ldap {
-    /// The defaults for Active Directory: persons by their log-in names, unless their accounts are disabled.
+    /// The defaults for Active Directory, which match enabled user accounts by login name.
     #[must_use]
     pub fn active_directory() -> Self {
         Self {
@@ -100,20 +100,20 @@ impl Ldap {
     }
 }
 
-/// How connections to an LDAP server are protected.
+/// The TLS mode for connections to an LDAP server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LdapTls {
     /// TLS for `ldaps`, STARTTLS for `ldap`. The certificate must be valid.
     #[default]
     Verified,
-    /// The same with any certificate.
+    /// TLS for `ldaps`, STARTTLS for `ldap`. The certificate is not verified.
     Unverified,
     /// No STARTTLS for `ldap`: passwords are sent unencrypted.
     Off,
 }
 
-/// An issuer of OpenID Connect, whose signed tokens (JWT) prove who a user is.
+/// An OpenID Connect provider whose signed tokens (JWT) authenticate users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Oidc {
@@ -121,16 +121,16 @@ pub struct Oidc {
     pub issuer: String,
     /// The accepted values of `aud`, at least one.
     pub audiences: Vec<String>,
-    /// The CAs in PEM that its certificate comes from; by default those of the system.
+    /// CA certificates in PEM format for verifying the server. Defaults to the system CAs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// The claim with the user's name, or with its address at the domain. Default `preferred_username`.
+    /// The claim with the user's name or address in the domain. Default `preferred_username`.
     pub name_claim: String,
-    /// The claim with the name that colleagues see. Default `name`.
+    /// The claim with the user's display name. Default `name`.
     pub display_claim: String,
     /// The claim with the user's groups. Use dots for nested claims. Default `groups`.
     pub groups_claim: String,
-    /// The groups whose members may log in; by default all users may.
+    /// The groups whose members may log in; unrestricted by default.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub login_groups: Vec<String>,
     /// The groups whose members have each other in their rosters, or `*` for all.
@@ -153,7 +153,7 @@ impl Default for Oidc {
     }
 }
 
-/// A web service that gets one POST for each login.
+/// A web service that receives one POST request for each login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
@@ -161,12 +161,12 @@ pub struct Hook {
     pub url: String,
     /// The bearer token sent with each request.
     pub secret: Secret,
-    /// The CAs in PEM that its certificate comes from; by default those of the system.
+    /// CA certificates in PEM format for verifying the server. Defaults to the system CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }
 
-/// A directory as one node sees it.
+/// The status of a directory, as reported by one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DirectoryStatus {
@@ -183,15 +183,15 @@ pub struct DirectoryStatus {
     pub skipped: Vec<String>,
 }
 
-/// What is wrong with a directory or its settings.
+/// A problem with a directory or its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DirectoryFault {
-    /// The field of the settings, such as `ldap.bind_password`.
+    /// The affected setting, such as `ldap.bind_password`.
     pub field: String,
-    /// What has happened.
+    /// A description of the problem.
     pub what: String,
-    /// What to do.
+    /// How to fix the problem.
     pub fix: String,
 }
 
@@ -201,24 +201,24 @@ impl std::fmt::Display for DirectoryFault {
     }
 }
 
-/// Asks a node to try the directory of a domain. Nothing is changed.
+/// Tests the directory of a domain without changing anything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TryDirectory {
     /// The domain.
     pub domain: String,
-    /// The settings to try; by default those that the domain has.
+    /// The settings to test. Defaults to the domain's current settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<Directory>,
 }
 
-/// What the node has found.
+/// The result of a directory test.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DirectoryReport {
-    /// What works, for people.
+    /// The successful checks, in human-readable form.
     pub found: Vec<String>,
-    /// What keeps users from logging in.
+    /// Problems that prevent logins.
     pub faults: Vec<DirectoryFault>,
     /// Problems that do not prevent logins.
     pub warnings: Vec<DirectoryFault>,

@@ -7,30 +7,30 @@ use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
-/// A domain of users. Settings for the first domain replace `clients.anonymous` and `[clients.token]` of the nodes' files, unless
+/// A user domain. Settings for the first domain override `clients.anonymous` and `[clients.token]` in the configuration files, unless
 /// the request keeps [`DomainPart::Anonymous`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
     /// The domain's name, such as `other.example.test`.
     pub name: String,
-    /// Whether its users may log in with their passwords or certificates.
+    /// Whether users may log in with passwords or certificates.
     pub passwords: bool,
-    /// Whether anybody may log in without password and token.
+    /// Whether clients may log in without a password or token.
     pub anonymous: bool,
-    /// The tokens by which clients may log in.
+    /// The settings for token authentication.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
-    /// The directory that checks the logins of its users. Then `passwords` concerns only users who are not in it.
+    /// The directory that authenticates users. If set, `passwords` applies only to users outside the directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<Directory>,
-    /// The certificate that its clients are shown; by default that of the node.
+    /// The certificate presented to clients. Defaults to the node's certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
-    /// The relays announced to clients (XEP-0215), at most 16; by default those of the node.
+    /// The relays announced to clients (XEP-0215), at most 16. Defaults to the node's relays.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<Relay>,
-    /// Resources that one of its users may have at once, 1 to 1000; by default `clients.resources`.
+    /// Maximum number of concurrent resources per user, 1 to 1000; by default `clients.resources`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,
 }
@@ -47,8 +47,8 @@ pub enum DomainPart {
     Relays,
     /// [`Domain::directory`].
     Directory,
-    /// [`Domain::anonymous`]. If the request names no tokens either, a first domain that takes both from the nodes' files continues to
-    /// do so. Below level 6, it gets the value of the answering node's file.
+    /// [`Domain::anonymous`]. If the request also omits tokens, a first domain that reads both settings from the configuration files
+    /// continues to read them. Below level 6, the value is copied from the responding node's file.
     Anonymous,
 }
 
@@ -56,9 +56,9 @@ pub enum DomainPart {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tokens {
-    /// Where the keys come from.
+    /// The source of the keys.
     pub keys: TokenKeys,
-    /// The only algorithm that is accepted, such as `RS256`; by default all that fit the key.
+    /// The only accepted algorithm, such as `RS256`. By default, all algorithms that match the key are accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
     /// The accepted values of `iss`. An empty list or `*` accepts any issuer.
@@ -80,7 +80,7 @@ pub enum TokenKeys {
     Key(Secret),
     /// A set of keys (JWKS, RFC 7517), as JSON text.
     Jwks(Secret),
-    /// The URL of such a set.
+    /// The URL of a key set (JWKS).
     JwksUrl(String),
     /// The URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid, hexadecimal>.pem`.
     KeyServer(String),
@@ -96,7 +96,7 @@ pub struct Certificate {
     pub key: Secret,
 }
 
-/// A server for STUN or TURN. The fields mean what the keys of `[[relay]]` mean.
+/// A STUN or TURN server. The fields correspond to the keys of `[[relay]]`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
@@ -109,12 +109,12 @@ pub struct Relay {
     pub port: u16,
     /// `udp` or `tcp`.
     pub transport: Transport,
-    /// How clients log in there.
+    /// How clients authenticate to the relay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<RelayLogin>,
 }
 
-/// How clients log in at a TURN server.
+/// How clients authenticate to a TURN server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RelayLogin {
@@ -125,27 +125,27 @@ pub enum RelayLogin {
         /// How long a password is valid: 60 to 2592000 seconds.
         ttl_seconds: u32,
     },
-    /// All get the same name and password.
+    /// All clients receive the same user name and password.
     Password {
-        /// The name.
+        /// The user name.
         username: String,
         /// The password.
         password: Secret,
     },
 }
 
-/// A domain of users without its secrets.
+/// The status of a user domain, without secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DomainStatus {
     /// The domain's name.
     pub name: String,
-    /// Whether it is the first domain, `xmpp.domain`.
+    /// Whether this is the first domain, `xmpp.domain`.
     pub first: bool,
     /// Whether the settings are replicated. If false, this is the first domain, configured by the responding node's
     /// file.
     pub replicated: bool,
-    /// Whether `anonymous` and `tokens` are those of the answering node's file, even if the cluster has the other settings.
+    /// Whether `anonymous` and `tokens` come from the responding node's file, even if the other settings are replicated.
     pub anonymous_from_file: bool,
     /// See [`Domain::passwords`].
     pub passwords: bool,
@@ -154,55 +154,55 @@ pub struct DomainStatus {
     /// A description of the source of token keys; absent if tokens are disabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<String>,
-    /// Why the answering node could not get these keys from their URL, the last time that it tried.
+    /// The error from the responding node's last attempt to fetch the token keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys_fault: Option<String>,
     /// The domain's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectoryStatus>,
-    /// The number of imported users without keys for SCRAM-SHA-256. While there are any, the domain does not offer it.
+    /// The number of imported users without SCRAM-SHA-256 keys. If nonzero, the domain does not offer SCRAM-SHA-256.
     pub lack_sha256: u64,
     /// The number of imported users without keys for SCRAM-SHA-1.
     pub lack_sha1: u64,
     /// Up to ten users without SCRAM-SHA-1 keys, if other users force the domain to offer only SCRAM-SHA-1.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_offer: Vec<String>,
-    /// When its own certificate expires; absent if it has none.
+    /// When the domain's certificate expires; absent if the domain uses the node's certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
     /// Whether the domain uses the node's certificate although that certificate is not valid for the domain.
     pub lacks_certificate: bool,
-    /// The number of its own relays.
+    /// The number of relays configured for the domain.
     pub relays: u32,
     /// See [`Domain::resources`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,
 }
 
-/// A domain of chat rooms, and the rules for all rooms there.
+/// A room service: a domain for chat rooms, and the rules for all its rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomService {
     /// The domain of the rooms.
     pub domain: String,
-    /// The addresses, and the domains of users, that may create rooms, at most 100; by default everybody may.
+    /// The addresses and user domains that may create rooms, at most 100; unrestricted by default.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub creators: Vec<String>,
     /// The addresses that own all rooms, at most 100.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub owners: Vec<String>,
-    /// The addresses and domains that may use the service beside these owners, at most 100; by default everybody may.
+    /// The addresses and domains that may use the service in addition to `owners`, at most 100; unrestricted by default.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub senders: Vec<String>,
     /// The default settings for new rooms. A password is not allowed.
     pub defaults: RoomSettings,
-    /// The fields of the owners' form that owners cannot change, each without `muc#roomconfig_`, such as `persistentroom`.
+    /// The room configuration fields that owners cannot change, without the prefix `muc#roomconfig_`, such as `persistentroom`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fixed: Vec<String>,
     /// Whether a new room is open before its owner has configured it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unlocked: bool,
-    /// The domains of tenants, with `*` for one label that is not the first: `conference.*.example.test`. Each tenant has rooms of its own.
+    /// A pattern for tenant domains, such as `conference.*.example.test`. `*` replaces one label other than the first. Tenants have separate rooms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wildcard: Option<String>,
 }

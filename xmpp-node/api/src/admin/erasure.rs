@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// The longest grace period, ten years, in seconds.
+/// The maximum grace period, ten years, in seconds.
 pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
 /// The maximum number of targets in one request.
 pub const MAX_ERASURE_TARGETS: usize = 1000;
 
-/// What an erasure removes. As text it is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`, `archive/DAYS` or `files/DAYS`.
+/// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`, `archive/DAYS` or `files/DAYS`.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -21,7 +21,7 @@ pub const MAX_ERASURE_TARGETS: usize = 1000;
 pub enum ErasureTarget {
     /// A user with its contacts, archive, keys, files and room memberships.
     User {
-        /// Name of the user: the whole address, or in the first domain the part before `@`.
+        /// The user's address. The domain can be omitted for the first domain.
         name: String,
     },
     /// A room service with its rooms and their archives.
@@ -29,17 +29,17 @@ pub enum ErasureTarget {
         /// The domain of the rooms.
         domain: String,
     },
-    /// A domain other than the first. Its users must be scheduled for erasure before it.
+    /// A domain other than the first domain. Schedule the erasure of its users first.
     Domain {
         /// The domain.
         name: String,
     },
-    /// Archived messages beyond a shorter retention.
+    /// Archived messages older than a new, shorter retention period.
     Archive {
         /// The new retention, 1 to 36500 days.
         days: u32,
     },
-    /// Uploaded files beyond a shorter retention.
+    /// Uploaded files older than a new, shorter retention period.
     Files {
         /// The new retention, 1 to 36500 days.
         days: u32,
@@ -47,7 +47,7 @@ pub enum ErasureTarget {
 }
 
 impl ErasureTarget {
-    /// What is erased, for a sentence: `the user ann`.
+    /// Describes the target for use in a sentence: `the user ann`.
     #[must_use]
     pub fn described(&self) -> String {
         match self {
@@ -95,23 +95,23 @@ impl FromStr for ErasureTarget {
     }
 }
 
-/// An erasure that waits for the end of its grace period.
+/// An erasure scheduled for the end of a grace period.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingErasure {
-    /// What will be erased.
+    /// The target to erase.
     pub target: ErasureTarget,
-    /// When it went out of service.
+    /// When the target was disabled.
     pub since: Timestamp,
-    /// When its data will be erased.
+    /// When the target's data will be erased.
     pub due: Timestamp,
 }
 
 /// The pending erasures of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErasureStatus {
-    /// Their number.
+    /// The number of pending erasures.
     pub count: u64,
-    /// The first 20, by their deadlines.
+    /// The next 20 erasures, sorted by deadline.
     pub next: Vec<PendingErasure>,
 }
 

@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::ErasureTarget;
 
-/// What to measure. Targets that do not exist count as empty.
+/// The objects to measure. Targets that do not exist count as empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ErasureScope {
     /// At most 1000 targets, pending or not. A domain includes its users.
     pub targets: Vec<ErasureTarget>,
-    /// At most 1000 single rooms, by name or address.
+    /// At most 1000 individual rooms, by name or address.
     pub rooms: Vec<String>,
 }
 
@@ -35,26 +35,26 @@ impl ErasureScope {
     }
 }
 
-/// The data in an [`ErasureScope`]. What several targets share is counted once.
+/// The amount of data in an [`ErasureScope`]. Data shared by several targets is counted once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ErasureSize {
-    /// Users, without anonymous ones.
+    /// Number of users, excluding anonymous users.
     pub users: u64,
-    /// Rooms.
+    /// Number of rooms.
     pub rooms: u64,
-    /// Archived messages. A message between two users is in the archive of each.
+    /// Number of archived messages. A message between two users is stored in both archives.
     pub messages: u64,
     /// Whether the store could not count all archives in time, so that `messages` is a lower bound.
     pub incomplete: bool,
-    /// Stanzas that wait for these users.
+    /// Number of stanzas queued for the users.
     pub waiting: u64,
-    /// The bytes of uploaded files, in the store and in the bucket.
+    /// Size in bytes of the uploaded files in the store and the S3 bucket.
     pub file_bytes: u64,
 }
 
 impl ErasureSize {
-    /// The amounts as a list for people, such as `1 user, 20 archived messages`; `None` if nothing would be erased.
+    /// The amounts as a human-readable list, such as `1 user, 20 archived messages`; `None` if nothing would be erased.
     /// `bytes` formats a size.
     #[must_use]
     pub fn described(&self, bytes: impl Fn(u64) -> String) -> Option<String> {

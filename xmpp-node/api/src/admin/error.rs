@@ -10,9 +10,9 @@ use crate::status::Leader;
 /// Why a request failed, and how to fix the cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AdminError {
-    /// The kind of failure, for programs.
+    /// The machine-readable error code.
     pub code: ErrorCode,
-    /// The failure, for people.
+    /// The human-readable error message.
     pub message: String,
     /// How to fix the cause, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -23,7 +23,7 @@ pub struct AdminError {
 }
 
 impl AdminError {
-    /// A failure of this kind.
+    /// Creates an error with this code.
     #[must_use]
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self {
@@ -34,7 +34,7 @@ impl AdminError {
         }
     }
 
-    /// Adds how to fix the cause.
+    /// Adds a suggested fix.
     #[must_use]
     pub fn with_fix(self, fix: impl Into<String>) -> Self {
         Self {
@@ -69,39 +69,39 @@ impl std::error::Error for AdminError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorCode {
-    /// Only the leader can do this. The caller should ask the leader, or try again if there is none.
+    /// Only the leader can handle the request. Send it to the leader, or retry if there is no leader.
     NotLeader,
-    /// The node belongs to no cluster yet.
+    /// The node does not belong to a cluster yet.
     NotInitialized,
-    /// The node belongs to a cluster already.
+    /// The node already belongs to a cluster.
     AlreadyInitialized,
     /// No bridge has this name.
     UnknownBridge,
-    /// A bridge of this name exists, with another secret.
+    /// The bridge already exists with a different secret.
     BridgeExists,
     /// No user has this name.
     UnknownUser,
-    /// A user of this name exists.
+    /// The user already exists.
     UserExists,
     /// No chat room has this name.
     UnknownRoom,
-    /// No domain of users or of rooms has this name.
+    /// The user domain or room service does not exist.
     UnknownDomain,
     /// No member has this name or id.
     UnknownMember,
     /// No request has this name.
     UnknownRequest,
-    /// The request is malformed or contradicts itself.
+    /// The request is malformed or inconsistent.
     Invalid,
-    /// The request contradicts the present state, such as another change in progress or another cluster id.
+    /// The request conflicts with the current state, such as a change in progress or a different cluster ID.
     Conflict,
-    /// The caller may not do this.
+    /// The caller does not have the required permissions.
     Forbidden,
-    /// The request cannot be done now: there is no quorum or connection, or a limit is reached.
+    /// The request cannot be processed now: there is no quorum or connection, or a limit is reached.
     Unavailable,
-    /// The request was not done in time. It may still be done later.
+    /// The request timed out. It may still take effect later.
     Timeout,
-    /// The node failed.
+    /// An internal error occurred on the node.
     Internal,
     /// There is no such message, file or other object.
     NotFound,

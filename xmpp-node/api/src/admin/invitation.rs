@@ -34,7 +34,7 @@ pub struct Invitation {
     /// The argument for `xmpp join`. Keep it secret: it allows a host to join and read all data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invitation: Option<Secret>,
-    /// When it expires.
+    /// When the invitation expires.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires: Option<Timestamp>,
     /// How many valid invitations were revoked.

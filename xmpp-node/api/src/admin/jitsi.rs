@@ -10,7 +10,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Jitsi {
-    /// The domain of participants, from which all other names follow. Default `meet.jitsi`.
+    /// The domain of participants, from which the other domains are derived. Default `meet.jitsi`.
     pub domain: String,
     /// The domain of jicofo, videobridges, jibri and jigasi. Default `auth.<domain>`.
     pub auth_domain: Option<String>,
@@ -22,22 +22,22 @@ pub struct Jitsi {
     pub muc_domain: Option<String>,
     /// The domain of the rooms in which videobridges and others announce themselves. Default `internal-muc.<domain>`.
     pub internal_muc_domain: Option<String>,
-    /// The accounts of Jitsi's programs. Those of jicofo and the videobridge are needed.
+    /// The Jitsi service accounts. Accounts for jicofo and the videobridge are required.
     pub accounts: Vec<JitsiAccount>,
     /// Whether an empty password in `accounts` keeps the existing password. If true, a domain that keeps its directory
     /// also keeps its `passwords` setting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_passwords: bool,
-    /// How participants log in at the domain.
+    /// How participants authenticate.
     pub login: JitsiLogin,
     /// Whether to keep the existing LDAP settings that have no Jitsi variable: groups, ID attribute, synchronization
     /// interval and `passwords`.
     pub keeps_ldap_settings: bool,
-    /// Whether participants without password or token may log in at the domain of guests.
+    /// Whether participants without a password or token may log in to the guest domain.
     pub guests: bool,
-    /// The relays announced to participants; by default those of the node.
+    /// The relays announced to participants. Defaults to the node's relays.
     pub relays: Vec<Relay>,
-    /// The rules of conferences.
+    /// The conference settings.
     pub features: JitsiFeatures,
     /// Additional addresses that own all rooms.
     pub admins: Vec<String>,
@@ -65,7 +65,7 @@ impl Default for Jitsi {
 }
 
 impl Jitsi {
-    /// All its domains, with the defaults filled in.
+    /// All Jitsi domains, with defaults applied.
     #[must_use]
     pub fn domains(&self) -> JitsiDomains {
         let or = |given: &Option<String>, label: &str| {
@@ -83,7 +83,7 @@ impl Jitsi {
     }
 }
 
-/// The domains that [`Jitsi`] can name.
+/// The configurable domains of [`Jitsi`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JitsiDomains {
     /// See [`Jitsi::auth_domain`].
@@ -98,30 +98,30 @@ pub struct JitsiDomains {
     pub internal_muc: String,
 }
 
-/// The account of one of Jitsi's programs.
+/// A Jitsi service account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JitsiAccount {
-    /// The program.
+    /// The service that uses the account.
     pub program: JitsiProgram,
-    /// The localpart of its address; by default [`JitsiProgram::user`].
+    /// The localpart of the account's address; by default [`JitsiProgram::user`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The account's password.
     pub password: Secret,
 }
 
-/// A program of Jitsi that logs in.
+/// A Jitsi service that logs in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum JitsiProgram {
-    /// The focus of conferences.
+    /// The conference focus, which manages conferences.
     Jicofo,
     /// The videobridges.
     Jvb,
     /// The instances of jibri, which record and stream.
     Jibri,
-    /// The gateways to telephones.
+    /// The telephony gateways.
     Jigasi,
     /// The browser of jibri, at the hidden domain.
     Recorder,
@@ -130,7 +130,7 @@ pub enum JitsiProgram {
 }
 
 impl JitsiProgram {
-    /// The usual localpart of its address.
+    /// The default localpart of the service's address.
     #[must_use]
     pub const fn user(self) -> &'static str {
         match self {
@@ -143,7 +143,7 @@ impl JitsiProgram {
         }
     }
 
-    /// Whether its account is at the hidden domain.
+    /// Whether the service's account is in the hidden domain.
     #[must_use]
     pub const fn is_hidden(self) -> bool {
         matches!(self, Self::Recorder | Self::Transcriber)
@@ -154,13 +154,13 @@ impl JitsiProgram {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum JitsiLogin {
-    /// Everybody may.
+    /// No authentication is required.
     Anonymous,
-    /// As users of the domain.
+    /// Participants log in as users of the domain.
     Passwords,
-    /// As users of a directory.
+    /// Participants log in as users of a directory.
     Directory(Directory),
-    /// By tokens.
+    /// Participants log in with tokens.
     Tokens {
         /// The tokens that are accepted.
         tokens: Tokens,
@@ -170,15 +170,15 @@ pub enum JitsiLogin {
     },
 }
 
-/// Declares [`JitsiFeatures`] with the default of each switch.
+/// Declares [`JitsiFeatures`] with the default of each feature.
 macro_rules! features {
     ($($(#[$text:meta])* $name:ident = $default:literal,)*) => {
-        /// The rules of conferences.
+        /// The conference settings.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields)]
         pub struct JitsiFeatures {
             $($(#[$text])* pub $name: bool,)*
-            /// The most participants of a conference, without Jitsi's programs: 1 to 1000. Default 1000.
+            /// Maximum number of participants per conference, excluding Jitsi services: 1 to 1000. Default 1000.
             pub max_participants: Option<u32>,
         }
 
@@ -191,37 +191,37 @@ macro_rules! features {
 }
 
 features! {
-    /// Moderators can let newcomers wait in a lobby. Default on.
+    /// Moderators can require new participants to wait in a lobby. Default on.
     lobby = true,
     /// Moderators can open breakout rooms. Default on.
     breakout_rooms = true,
-    /// Moderators can decide who may switch on microphone and camera. Default on.
+    /// Moderators can control who may enable their microphone and camera. Default on.
     av_moderation = true,
-    /// Moderators can end a conference for all. Default on.
+    /// Moderators can end a conference for all participants. Default on.
     end_conference = true,
-    /// Participants can make polls. Default on.
+    /// Participants can create polls. Default on.
     polls = true,
     /// Conferences keep lists of shared files. Default off.
     file_sharing = false,
-    /// URLs of the form `/tenant/room` work. Default on.
+    /// URLs of the form `/tenant/room` are supported. Default on.
     tenants = true,
     /// A nick consists of ASCII letters, digits and `_`, and cannot change. Default on.
     validate_nicks = true,
-    /// While moderators restrict the chat, the server refuses the messages of others. Default off.
+    /// While chat is restricted, the server rejects messages from non-moderators. Default off.
     filter_messages = false,
-    /// Guests wait in the lobby until somebody with a token or password has come. Default off.
+    /// Guests wait in the lobby until a host (a participant with a token or password) joins. Default off.
     wait_for_host = false,
-    /// With `wait_for_host`, each such host is a moderator. Default on.
+    /// With `wait_for_host`, every host is a moderator. Default on.
     hosts_are_moderators = true,
     /// The token determines whether a participant is a moderator. Default off.
     token_affiliation = false,
-    /// Everybody is a moderator. Default off.
+    /// All participants are moderators. Default off.
     all_moderators = false,
-    /// The claim `sub` of a token must be `*`, the tenant, or without one the domain. Default off.
+    /// The claim `sub` of a token must be `*` or the tenant (the domain if there is no tenant). Default off.
     verify_subject = false,
 }
 
-/// How Jitsi is doing.
+/// The status of Jitsi Meet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JitsiStatus {
@@ -229,7 +229,7 @@ pub struct JitsiStatus {
     pub domain: String,
     /// The address of jicofo's account.
     pub focus: String,
-    /// Whether jicofo has a stream.
+    /// Whether jicofo is connected.
     pub focus_connected: bool,
     /// The address of the videobridges' account.
     pub videobridge_user: String,
@@ -237,9 +237,9 @@ pub struct JitsiStatus {
     pub videobridges: Vec<Videobridge>,
     /// The number of conferences.
     pub conferences: u64,
-    /// The participants of all conferences and their breakout rooms.
+    /// The number of participants in all conferences and their breakout rooms.
     pub participants: u64,
-    /// Those who wait in lobbies.
+    /// The number of participants waiting in lobbies.
     pub waiting: u64,
 }
 
@@ -249,9 +249,9 @@ pub struct JitsiStatus {
 pub struct Videobridge {
     /// The videobridge's nick in the room where it announces itself.
     pub name: String,
-    /// The address of that room.
+    /// The address of the room where the videobridge announces itself.
     pub brewery: String,
-    /// Whether it has a stream. If not, its session waits to be resumed.
+    /// Whether the videobridge is connected. If false, its session can still be resumed.
     pub connected: bool,
     /// Whether jicofo is in the same room and can therefore use this videobridge.
     pub seen_by_focus: bool,
@@ -265,7 +265,7 @@ pub struct Videobridge {
 pub struct JitsiDetails {
     /// The status of Jitsi; absent if it is not set up.
     pub status: Option<JitsiStatus>,
-    /// The rules of conferences.
+    /// The conference settings.
     pub features: JitsiFeatures,
     /// The conferences, sorted by address.
     pub conferences: Vec<Conference>,
@@ -274,39 +274,39 @@ pub struct JitsiDetails {
 /// A conference.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Conference {
-    /// The address of its room.
+    /// The address of the conference room.
     pub jid: String,
     /// The conference's name as in the URL: `room`, or `tenant/room`.
     pub name: String,
-    /// The id by which jicofo and the videobridges know it.
+    /// The conference ID used by jicofo and the videobridges.
     pub meeting_id: String,
-    /// When its room was created.
+    /// When the conference room was created.
     pub created: Timestamp,
-    /// Whether it has a lobby.
+    /// Whether the conference has a lobby.
     pub lobby: bool,
-    /// The number of its breakout rooms.
+    /// The number of breakout rooms.
     pub breakout_rooms: u64,
     /// The participants, including those in breakout rooms and the lobby, but excluding Jitsi's service accounts that
     /// own all rooms.
     pub participants: Vec<Participant>,
 }
 
-/// Somebody in a conference.
+/// A conference participant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Participant {
-    /// The nick, which Jitsi calls its id.
+    /// The nickname, which Jitsi uses as the participant ID.
     pub id: String,
     /// The display name chosen by the participant.
     #[serde(default)]
     pub name: String,
     /// The real address.
     pub jid: String,
-    /// Whether it is a moderator.
+    /// Whether the participant is a moderator.
     pub moderator: bool,
-    /// Whether it waits in the lobby.
+    /// Whether the participant is waiting in the lobby.
     #[serde(default)]
     pub waiting: bool,
-    /// The name of the breakout room in which it is: any text.
+    /// The name of the participant's current breakout room, which can be arbitrary text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakout_room: Option<String>,
 }

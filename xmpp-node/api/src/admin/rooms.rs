@@ -14,13 +14,13 @@ pub struct Rooms {
     /// The domain of the default service; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
-    /// The addresses that may create rooms; empty if everybody may.
+    /// The addresses that may create rooms; empty if unrestricted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub creators: Vec<String>,
     /// The addresses that own all rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub owners: Vec<String>,
-    /// All services, beginning with the default one, which the fields above describe. Older versions leave them out.
+    /// All room services, starting with the default service. Older versions omit this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<RoomService>,
     /// The rooms of all services, sorted by domain and name.
@@ -30,29 +30,29 @@ pub struct Rooms {
 /// A chat room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Room {
-    /// The room's name: the part of the address before `@`, or outside the default service the whole address.
+    /// The room's name: the part before `@` in the default service, otherwise the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
     /// The human-readable name of the room.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
-    /// How many are in it.
+    /// The number of occupants.
     pub occupants: u64,
-    /// When it was created.
+    /// When the room was created.
     pub created: Timestamp,
-    /// Whether it stays when it is empty.
+    /// Whether the room is kept after the last occupant leaves.
     pub persistent: bool,
     /// Whether only members may enter.
     pub members_only: bool,
-    /// Whether one needs a password to enter.
+    /// Whether a password is required to enter.
     pub password: bool,
     /// Whether the room is publicly listed.
     pub public: bool,
-    /// Whether only owners may enter, because it is new and its owner has not configured it yet.
+    /// Whether only owners may enter, because the room is new and not yet configured.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub locked: bool,
-    /// Whether nobody owns it, so that only an administrator can change it.
+    /// Whether the room has no owner, so that only an administrator can change it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ownerless: bool,
 }
@@ -64,16 +64,16 @@ pub struct RoomSettings {
     /// The room's display name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    /// What it is for.
+    /// The room's description.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// The room password; empty for none. It is never included in a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
-    /// The most occupants: 1 to 1000.
+    /// Maximum number of occupants: 1 to 1000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_occupants: Option<u32>,
-    /// Whether it stays when it is empty.
+    /// Whether the room is kept after the last occupant leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub persistent: Option<bool>,
     /// Whether the room is publicly listed.
@@ -88,7 +88,7 @@ pub struct RoomSettings {
     /// Whether all occupants see real addresses. If not, only moderators do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub non_anonymous: Option<bool>,
-    /// Whether all who may speak may change the subject.
+    /// Whether all occupants with voice may change the subject.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub change_subject: Option<bool>,
     /// Whether all occupants of a members-only room may invite others.
@@ -97,7 +97,7 @@ pub struct RoomSettings {
     /// Whether the room announces public logging.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
-    /// The lowest role that may send private messages, or `none` if nobody may.
+    /// The lowest role that may send private messages, or `none` to disable them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub private_messages: Option<RoleName>,
     /// The roles whose presence all occupants see.
@@ -111,11 +111,11 @@ pub struct RoomSettings {
 pub enum RoleName {
     /// No role.
     None,
-    /// May listen.
+    /// May read messages.
     Visitor,
-    /// May also speak.
+    /// May read and send messages.
     Participant,
-    /// May also kick.
+    /// May read and send messages, and kick occupants.
     Moderator,
 }
 
@@ -125,25 +125,25 @@ pub enum RoleName {
 pub enum AffiliationName {
     /// Banned.
     Outcast,
-    /// Not known to the room.
+    /// No affiliation.
     None,
     /// May enter a members-only room.
     Member,
-    /// May ban, and may choose members.
+    /// May ban users and manage members.
     Admin,
-    /// May do everything.
+    /// Has all permissions.
     Owner,
 }
 
 /// New affiliations by bare address; at most 100. Other affiliations are unchanged.
 pub type Affiliations = BTreeMap<String, AffiliationName>;
 
-/// A chat room, and who is in it.
+/// A chat room with its occupants.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomDetails {
     /// The room.
     pub room: Room,
-    /// The room's settings, without the password. Older versions leave them out.
+    /// The room's settings, without the password. Older versions omit this field.
     #[serde(default)]
     pub settings: RoomSettings,
     /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.
@@ -152,7 +152,7 @@ pub struct RoomDetails {
     pub affiliations: Vec<Affiliation>,
 }
 
-/// Somebody who is in a room.
+/// An occupant of a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Occupant {
     /// The nick in this room.
@@ -163,7 +163,7 @@ pub struct Occupant {
     pub role: String,
 }
 
-/// The lasting relation of an address to a room.
+/// The persistent affiliation of an address with a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Affiliation {
     /// The address, without a resource.

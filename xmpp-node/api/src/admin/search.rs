@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Rooms, UserDetails};
 
-/// The most entries of a page.
+/// The maximum page size.
 pub const MAX_PAGE: u32 = 1000;
-/// The entries of a page if the request names no number.
+/// The default page size.
 pub const DEFAULT_PAGE: u32 = 100;
 
 /// Filters and pagination for users or rooms. An empty object selects the first page, unfiltered.
@@ -20,13 +20,13 @@ pub struct Search {
     /// Case-insensitive text to find in the address, display name, groups or room title.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
-    /// The domain of the address.
+    /// Selects only addresses in this domain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
-    /// The state that they have.
+    /// Selects only users or rooms in this state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<Only>,
-    /// The value of `next` in the page before.
+    /// The value of `next` from the previous page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
     /// Maximum number of entries: 1 to 1000, by default 100.
@@ -34,7 +34,7 @@ pub struct Search {
     pub limit: Option<u32>,
 }
 
-/// A state by which a [`Search`] selects.
+/// A state filter for a [`Search`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Only {
@@ -52,7 +52,7 @@ pub struct UserPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The number of all users of the cluster, whether or not they fit the search.
+    /// The total number of users in the cluster, regardless of filters.
     pub total: u64,
 }
 
@@ -65,6 +65,6 @@ pub struct RoomPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The number of all rooms of the cluster, whether or not they fit the search.
+    /// The total number of rooms in the cluster, regardless of filters.
     pub total: u64,
 }

@@ -6,7 +6,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// A secret in plain text, for a caller that may know it. `Debug` never prints it.
+/// A secret in plain text, for an authorized caller. `Debug` never prints it.
 #[derive(Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub struct Secret(String);
@@ -18,7 +18,7 @@ impl Secret {
         Self(secret)
     }
 
-    /// The secret in plain text. The caller must show it to nobody but its owner.
+    /// The secret in plain text. Disclose it only to its owner.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0

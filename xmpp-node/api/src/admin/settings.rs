@@ -5,22 +5,22 @@ use serde::{Deserialize, Serialize};
 
 use super::{Chat, Directory, Jitsi, RoomService, Tokens};
 
-/// Settings that requests replace as a whole, and that no other request shows completely. They contain secrets.
+/// Complete settings, including secrets, for use in requests that replace settings as a whole.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Settings {
-    /// The tokens of the domain. If the node's file sets them, the key is empty.
+    /// The domain's token settings. If they come from the node's configuration file, the key is empty.
     pub tokens: Option<Tokens>,
     /// The directory of the domain.
     pub directory: Option<Directory>,
-    /// Jitsi, if this is its domain. The passwords of its accounts are empty.
+    /// The Jitsi settings, if this is the Jitsi domain. Account passwords are empty.
     pub jitsi: Option<Jitsi>,
-    /// The room service at the domain, also if its erasure is pending.
+    /// The domain's room service, even if its erasure is pending.
     pub room_service: Option<RoomService>,
-    /// Whether its erasure is pending, and it was the default service before.
+    /// Whether the room service is pending erasure and was previously the default service.
     pub was_default_service: bool,
-    /// The services that were on when chat was last disabled, at level 6 or later.
+    /// The services that were enabled before chat was last disabled. Requires level 6.
     pub disabled_chat: Option<Chat>,
-    /// The CAs in PEM by which PostgreSQL is verified.
+    /// The CA certificates for verifying the PostgreSQL server, in PEM format.
     pub store_ca: Option<String>,
 }

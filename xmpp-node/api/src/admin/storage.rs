@@ -18,7 +18,7 @@ pub struct Storage {
     pub max_users: u64,
     /// The reported store status by member name; empty if the cluster has no store.
     pub stores: BTreeMap<String, StoreStatus>,
-    /// The uploaded files; absent if there are none and nobody can upload one.
+    /// Storage used by uploaded files; absent if there are no files and uploads are disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<FileUsage>,
     /// Memory usage on each node, by module name.
@@ -32,25 +32,25 @@ pub struct Storage {
     pub last_backup: Option<Timestamp>,
 }
 
-/// The bytes of uploaded files.
+/// Storage used by uploaded files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FileUsage {
-    /// Those in the store.
+    /// Size in bytes of the files in the store.
     pub store_bytes: u64,
-    /// Those in the bucket.
+    /// Size in bytes of the files in the S3 bucket.
     pub bucket_bytes: u64,
     /// Maximum total size of all files; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
 }
 
-/// Whether uploads are enabled, and their settings, which stay while they are disabled.
+/// The upload status and settings. The settings are kept while uploads are disabled.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadState {
     /// Whether clients can upload files.
     pub enabled: bool,
-    /// The last settings; absent if there never were any. If uploads with a bucket were disabled before level 6 and the bucket has no
-    /// files, only `days` is left, and `url` is empty.
+    /// The latest settings; absent if uploads were never configured. If uploads to an S3 bucket were disabled before level 6 and the bucket has no
+    /// files, only `days` is kept, and `url` is empty.
     pub settings: Option<super::Upload>,
 }

@@ -8,9 +8,9 @@ use crate::time::Timestamp;
 /// The log positions of the reachable members, as seen by one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Survivors {
-    /// Name of the member that was asked.
+    /// Name of the responding member.
     pub name: String,
-    /// The end of its log.
+    /// The position of this member's last log entry.
     pub end: Place,
     /// Whether this member was the leader when it lost quorum. If so, it has all accepted data, unless the others
     /// elected a new leader.
@@ -28,7 +28,7 @@ pub struct Survivors {
 }
 
 impl Survivors {
-    /// The member that knows most, if it is not the one that was asked.
+    /// The member with the most recent log, unless that is the responding member.
     #[must_use]
     pub fn better(&self) -> Option<&Survivor> {
         let others = self.others.iter();
@@ -46,7 +46,7 @@ fn is_zero(number: &u64) -> bool {
 pub struct Survivor {
     /// The node's name.
     pub name: String,
-    /// The end of its log; absent if it does not answer.
+    /// The position of the member's last log entry; absent if the member is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<Place>,
 }

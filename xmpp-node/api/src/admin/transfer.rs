@@ -10,37 +10,37 @@ use serde::{Deserialize, Serialize};
 use super::{Affiliations, RoomSettings, Secret};
 use crate::time::Timestamp;
 
-/// The most bytes of the body of an import.
+/// Maximum size of an import request body, in bytes.
 pub const MAX_IMPORT_BYTES: usize = 4 << 20;
 
-/// Records to import, in order. A user or a room must come before what it has.
+/// Records to import, in order. A user or room must precede its data.
 ///
-/// An import removes nothing, and can be repeated. It replaces what it has brought before, until the user logs in for the first time;
-/// from then on, and for rooms, it only adds what is missing.
+/// An import removes nothing and can be repeated. It replaces a user's previously imported data until the user's first login.
+/// After that login, and for rooms, it only adds missing data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Import {
     /// The records.
     pub records: Vec<Record>,
-    /// Whether to check them and change nothing.
+    /// Whether to validate the records without importing them.
     pub dry_run: bool,
 }
 
-/// What has become of an [`Import`].
+/// The result of an [`Import`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Imported {
     /// The skipped records. All others were imported or already existed.
     pub left_out: Vec<LeftOut>,
-    /// The indexes of the records of users and rooms that exist, and keep their passwords or settings.
+    /// The record indexes of existing users and rooms whose passwords or settings were kept.
     pub kept: Vec<usize>,
-    /// The users that are new.
+    /// Number of new users.
     pub new_users: u64,
     /// Number of users that could still be added under `clients.users` before this import.
     pub free_users: u64,
     /// The value of `clients.users`.
     pub max_users: u64,
-    /// About how many bytes the records add to each budget, by the name of its module.
+    /// Approximate number of bytes added to each budget, by module name.
     pub budgets: BTreeMap<String, u64>,
     /// Approximate number of bytes added to the store.
     pub store_bytes: u64,
@@ -51,14 +51,14 @@ pub struct Imported {
 pub struct LeftOut {
     /// The index of the record.
     pub record: usize,
-    /// The index in its list of contacts, addresses, items or messages; absent if the whole record is meant.
+    /// The index in the record's list of contacts, addresses, items or messages; absent if the whole record was skipped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub item: Option<usize>,
     /// The cause and the fix. Identical causes have identical texts.
     pub reason: String,
 }
 
-/// A page of what a user or a room has.
+/// A page of the data of a user or room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Exported {
@@ -69,13 +69,13 @@ pub struct Exported {
     pub next: Option<String>,
 }
 
-/// One thing that a user or a room has.
+/// One item of data of a user or room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Record {
     /// The bare address of the user or the room.
     pub owner: String,
-    /// What it has.
+    /// The content of the record.
     pub data: RecordData,
 }
 
@@ -83,21 +83,21 @@ pub struct Record {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RecordData {
-    /// The user itself.
+    /// The user account.
     User(UserData),
-    /// The room itself, which is persistent.
+    /// A persistent room.
     Room(Box<RoomData>),
-    /// Contacts, and requests for subscriptions.
+    /// Contacts and subscription requests.
     Contacts(Vec<Contact>),
     /// Blocked addresses (XEP-0191).
     Blocked(Vec<String>),
-    /// An element of private storage (XEP-0049). Bookmarks must come before the node that has them too.
+    /// An element of private storage (XEP-0049). Bookmarks must precede the PEP node that also contains them.
     Private(String),
     /// The vCard of a user or a room (XEP-0054).
     Vcard(String),
-    /// A node of PEP.
+    /// A PEP node.
     Node(PepNode),
-    /// Messages that wait for the user, oldest first. They need no ids.
+    /// The user's offline messages, oldest first. IDs are optional.
     Waiting(Vec<Message>),
     /// The element `prefs` of XEP-0441.
     ArchivePreferences(String),
@@ -105,7 +105,7 @@ pub enum RecordData {
     Archive(Vec<Message>),
 }
 
-/// A user. One without keys and password can log in only by a directory or a certificate.
+/// A user. A user without keys or a password can log in only through a directory or with a certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserData {
@@ -115,24 +115,24 @@ pub struct UserData {
     /// The user's keys for SCRAM-SHA-256.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scram_sha_256: Option<ScramKeys>,
-    /// The user's password, if there are no keys. The node takes about 10 ms to derive them.
+    /// The user's password, if there are no keys. Deriving the keys takes about 10 ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
-    /// Whether it may not log in.
+    /// Whether the user is disabled.
     pub disabled: bool,
-    /// The groups whose members are in its roster.
+    /// The shared groups whose members appear in the user's roster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
-    /// The name under which they see it.
+    /// The name shown to members of the user's groups.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub display_name: String,
 }
 
-/// The keys of a password (RFC 5802, 3).
+/// The SCRAM keys derived from a password (RFC 5802, 3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScramKeys {
-    /// The iterations of PBKDF2.
+    /// The PBKDF2 iteration count.
     pub iterations: u32,
     /// The salt, in Base64.
     pub salt: String,
@@ -146,11 +146,11 @@ pub struct ScramKeys {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomData {
-    /// The settings that differ from the defaults of its service.
+    /// The settings that differ from the defaults of the room service.
     pub settings: RoomSettings,
     /// The room's owners, admins, members and outcasts.
     pub affiliations: Affiliations,
-    /// The reserved nicks, by the bare addresses that have them.
+    /// The reserved nicknames by bare address.
     pub nicks: BTreeMap<String, String>,
     /// The room's subject.
     pub subject: String,
@@ -158,7 +158,7 @@ pub struct RoomData {
     pub subject_by: String,
 }
 
-/// An item of a roster, or a request for a subscription, or both (RFC 6121, 2.1.2).
+/// A roster item, a subscription request, or both (RFC 6121, 2.1.2).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[expect(
@@ -168,25 +168,25 @@ pub struct RoomData {
 pub struct Contact {
     /// The contact's bare address.
     pub jid: String,
-    /// The name that the user has given it.
+    /// The contact's name in the user's roster.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub name: String,
-    /// The groups into which the user has put it.
+    /// The contact's groups in the user's roster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
-    /// Whether the user sees its presence.
+    /// Whether the user is subscribed to the contact's presence.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub to: bool,
-    /// Whether it sees the presence of the user.
+    /// Whether the contact is subscribed to the user's presence.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub from: bool,
-    /// Whether the user has asked it for a subscription.
+    /// Whether the user has sent the contact a subscription request.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pending_out: bool,
     /// Whether the contact has requested a subscription.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pending_in: bool,
-    /// Whether the user has approved such a request in advance.
+    /// Whether the user has pre-approved a subscription request from the contact.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub approved: bool,
     /// Whether this is only a subscription request, without a roster item.
@@ -197,17 +197,17 @@ pub struct Contact {
     pub request: Option<String>,
 }
 
-/// A node of PEP (XEP-0060).
+/// A PEP node (XEP-0060).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PepNode {
     /// The PEP node's name.
     pub name: String,
-    /// The values of the fields of its configuration, such as `pubsub#access_model`. A field that is absent has its default.
+    /// The configuration values by field name, such as `pubsub#access_model`. Omitted fields use their defaults.
     pub config: BTreeMap<String, Vec<String>>,
     /// The bare addresses with the affiliation `member`.
     pub members: Vec<String>,
-    /// Those with the affiliation `outcast`.
+    /// The bare addresses with the affiliation `outcast`.
     pub outcasts: Vec<String>,
     /// The addresses with an explicit subscription.
     pub subscribers: Vec<String>,
@@ -215,25 +215,25 @@ pub struct PepNode {
     pub items: Vec<PepItem>,
 }
 
-/// An item of a node.
+/// An item of a PEP node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PepItem {
     /// The item's id.
     pub id: String,
-    /// The element inside it.
+    /// The item's XML payload.
     pub payload: String,
 }
 
-/// A message that is stored.
+/// A stored message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Message {
-    /// The message's id in the archive, which clients have seen.
+    /// The message's archive ID, as sent to clients.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub id: String,
-    /// When the server has got it.
+    /// When the server received the message.
     pub time: Timestamp,
-    /// The `<message/>` in `jabber:client`. In the archive of a room, it is from an occupant's address in the room.
+    /// The `<message/>` in `jabber:client`. In a room archive, `from` is the occupant's address in the room.
     pub stanza: String,
 }

@@ -9,30 +9,30 @@ use crate::time::Timestamp;
 /// A user, with its state and its devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UserDetails {
-    /// Name of the user: the part of the address before `@`, or outside the first domain the whole address.
+    /// Name of the user: the part before `@` in the first domain, otherwise the whole address.
     pub name: String,
     /// The address: `<name>@<domain>`.
     pub jid: String,
     /// The name shown to members of the user's groups.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
-    /// The groups whose members are in its roster, sorted.
+    /// The shared groups whose members appear in the user's roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// Who disabled the user; absent if the user is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<DisabledBy>,
-    /// When it will be erased, if its erasure is pending. Until then it is disabled.
+    /// When the user will be erased, if an erasure is pending. The user is disabled until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasure_due: Option<Timestamp>,
-    /// Whether it belongs to the directory of its domain.
+    /// Whether the user is managed by the domain's directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub directory: bool,
     /// The mechanisms for which password keys are stored, such as `SCRAM-SHA-256`; empty if the user has no password.
     pub keys: Vec<String>,
     /// The user's sessions, sorted by resource.
     pub devices: Vec<Device>,
-    /// Stanzas that wait until a resource is available.
+    /// Number of stanzas queued for offline delivery.
     pub waiting: u64,
 }
 
@@ -53,20 +53,20 @@ impl From<&UserDetails> for User {
 pub enum DisabledBy {
     /// The user was removed from the directory, and is enabled again when added back.
     Directory,
-    /// Only an administrator can enable it.
+    /// An administrator disabled the user. Only an administrator can enable the user again.
     Administrator,
 }
 
 /// The session of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Device {
-    /// The part of its address after `/`.
+    /// The part of the client's address after `/`.
     pub resource: String,
-    /// The member that has its stream; absent while the session waits to be resumed.
+    /// The member that serves the session's stream; absent while the session is disconnected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// When the session connected to that member, or was disconnected.
     pub since: Timestamp,
-    /// Stanzas that it has not confirmed yet.
+    /// Number of stanzas that the client has not acknowledged yet.
     pub queued: u64,
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An account, as it is in force on the answering node.
+/// A web account with its effective settings on the responding node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAccount {
     /// The account's name.
@@ -14,7 +14,7 @@ pub struct WebAccount {
     pub replicated: bool,
 }
 
-/// What an account may do on the pages of a node.
+/// The permissions of a web account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WebRole {

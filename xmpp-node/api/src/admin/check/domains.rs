@@ -9,7 +9,7 @@ use crate::admin::{
 };
 use crate::config::{Fault, RelayKind, domain_fault, international_fault};
 
-/// The fields of the owners' form, without `muc#roomconfig_`.
+/// The fields of the room configuration form, without `muc#roomconfig_`.
 const ROOM_FIELDS: [&str; 15] = [
     "roomname",
     "roomdesc",
@@ -63,7 +63,7 @@ pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), Fault> {
     )
 }
 
-/// `keeps_login` says that the domain may have tokens or a directory which the request does not show.
+/// If `keeps_login` is true, the domain may have tokens or a directory that the request omits.
 pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
     name("name", &domain.name)?;
     let has_login = domain.passwords
@@ -93,7 +93,7 @@ pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(),
 }
 
 impl Tokens {
-    /// What is wrong with these settings, with the name of the field.
+    /// The validation error, if any, with the name of the field.
     pub(crate) fn fault(&self) -> Option<Fault> {
         let fault = tokens("", self).err()?;
         Some(Fault::new(fault.key.trim_start_matches('.'), fault.reason))

@@ -3,9 +3,9 @@
 use super::Fault;
 use crate::admin::Secret;
 
-/// The longest connection URL.
+/// Maximum length of a connection URL.
 const URL_BYTES: usize = 4096;
-/// The longest list of certificates.
+/// Maximum size of a CA bundle.
 const CA_BYTES: usize = 32 << 10;
 
 pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {

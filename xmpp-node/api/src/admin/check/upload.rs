@@ -6,9 +6,9 @@ use super::{Fault, MAX_SECRET_BYTES};
 use crate::admin::{Upload, UploadBucket};
 use crate::config::domain_fault;
 
-/// The largest file in the store. It passes through the log, and every node keeps it.
+/// Maximum size of a file in the store. Files are replicated through the log to every node.
 const STORE_FILE_BYTES: u64 = 100 << 20;
-/// The largest file that S3 takes in one request.
+/// Maximum file size that S3 accepts in one request.
 const BUCKET_FILE_BYTES: u64 = 5 << 30;
 const URL_BYTES: usize = 512;
 const PREFIX_BYTES: usize = 512;

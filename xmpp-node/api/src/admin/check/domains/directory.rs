@@ -132,7 +132,7 @@ fn text(field: &str, text: &str) -> Result<(), Fault> {
     )
 }
 
-/// Whoever could change the answers could log in as anybody, so only the node's own host is asked without TLS.
+/// Forged responses would allow a login as any user, so TLS is required except for the local host.
 fn web_url(field: &str, url: &str) -> Result<(), Fault> {
     let is_own = |place: &str| {
         let host = place
