@@ -210,6 +210,16 @@ const HINTS: &[(&str, &str, &str)] = &[
         "use `xmpp jitsi list`, or `xmpp room list` for chat rooms",
     ),
     ("xmpp", "restart", "run `xmpp disable`, then `xmpp enable`"),
+    (
+        "xmpp",
+        "log logs",
+        "run `journalctl --unit 'xmpp-node@*'`, or read log/xmpp-node.log in the node directory if systemd is not used; on Kubernetes, run `kubectl logs <pod>`",
+    ),
+    (
+        "xmpp",
+        "config configuration settings",
+        "run `xmpp` without a command to see the main settings; to change them, edit node.toml in the node directory (default: /var/lib/xmpp), or the XmppCluster on Kubernetes",
+    ),
     ("xmpp", "version", "use `xmpp --version`"),
     ("xmpp abuse", "list show", "use `xmpp abuse top`"),
     (
