@@ -67,12 +67,12 @@ pub(super) enum AbuseCommand {
         #[command(flatten)]
         consent: Consent,
     },
-    /// List the rooms of one creator.
+    /// List the rooms that one user created.
     ListRooms {
         /// Room creator, as printed by `xmpp abuse top`.
         creator: String,
     },
-    /// Destroy all rooms of one creator, and erase their archives.
+    /// Destroy all rooms that one user created, and erase their archives.
     DestroyRooms {
         /// Room creator, as printed by `xmpp abuse top`.
         creator: String,

@@ -37,7 +37,7 @@ pub(super) enum ChatCommand {
     Disable,
     /// Configure this node's HTTPS port for file uploads and browsers. Run this command on every member.
     Listen {
-        /// Port number on the client listen address [default: the current port, or 5443].
+        /// HTTPS port number. The port uses the same IP address as the client port [default: the current port, or 5443].
         #[arg(value_parser = clap::value_parser!(u16).range(1..))]
         port: Option<u16>,
     },

@@ -62,7 +62,7 @@ pub(super) enum ClusterCommand {
     },
     /// Reconnect this node to the other members after all their addresses have changed.
     Reach {
-        /// New address of a member. One can be enough, because members exchange their addresses.
+        /// New address of a member. One address can be enough, because members exchange their addresses.
         #[arg(value_name = "HOST[:PORT]", value_parser = peer_address, required = true)]
         addresses: Vec<HostPort>,
     },
@@ -113,7 +113,7 @@ impl ClusterCommand {
                 "set spec.expose, and read the DNS records from status.dns.zone",
             )?,
             Self::Trust { .. } => managed::refuse_with(
-                "the operator issues the certificates between members; for the server certificate, change spec.tls",
+                "the operator issues the certificates that members use to authenticate each other; for the server certificate, change spec.tls",
             )?,
             _ => managed::refuse("spec.replicas")?,
         }

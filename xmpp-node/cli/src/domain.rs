@@ -30,7 +30,7 @@ use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
     override_usage = "xmpp domain [OPTIONS] <DOMAIN>\n       xmpp domain [OPTIONS] <COMMAND>"
 )]
 pub(super) struct DomainCommand {
-    /// First domain of a new node. It is the domain of bridges and the default domain of users.
+    /// First domain of a new node. Bridges use this domain, and it is the default domain for users.
     #[arg(required = true, value_parser = typed_name)]
     domain: Option<String>,
     /// Name of this node, unique in the cluster [default: the current name, or the host name].

@@ -32,7 +32,7 @@ pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failur
     start(home, &client).await?;
     let mut text = begin(home, file, &client).await?;
     if ran {
-        text.push_str("; it was already running, so changes since its start take effect after `xmpp disable` and `xmpp enable`");
+        text.push_str("; it was already running, so configuration changes take effect after you run `xmpp disable` and `xmpp enable`");
     }
     Answer::of(output, &json!({ "running": true, "cluster": text }), || {
         format!("Success: xmpp is enabled; {text}\n")

@@ -20,7 +20,7 @@ pub(super) enum ErasureCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Cancel an erasure and restore the target with all its data. On Kubernetes, revert the manifest change instead.
+    /// Cancel an erasure and restore the data that was scheduled for erasure. On Kubernetes, revert the manifest change instead.
     Cancel {
         #[command(flatten)]
         chosen: Chosen,

@@ -56,7 +56,7 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
             "use a certificate with the `admin` role from the cluster's internal CA (--certificate, --key)"
         }
         Obstacle::NodeCertificate => {
-            "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host examines its certificate and clock"
+            "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host checks the node's certificate and clock"
         }
         Obstacle::OtherPort => {
             "this is not an admin port: use the port in the node's `admin.listen` setting"

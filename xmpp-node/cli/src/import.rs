@@ -25,7 +25,7 @@ pub(super) struct ImportCommand {
     /// Name of the XmppCluster.
     #[arg(long, value_name = "NAME", default_value = "xmpp", value_parser = cluster_name)]
     name: String,
-    /// The XMPP domain, if the output does not contain it.
+    /// The XMPP domain, if the input files do not contain it.
     #[arg(long, value_name = "DOMAIN")]
     domain: Option<String>,
     /// New name for a bridge. Can be repeated.

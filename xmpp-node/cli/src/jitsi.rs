@@ -69,7 +69,7 @@ impl JitsiCommand {
                 let status = details(&client).await?.status;
                 if let Some(status) = status.as_ref().filter(|_| !yes) {
                     let warning = format!(
-                        "The domains and accounts of Jitsi at {} will be removed. Conferences that end: {}, participants: {}",
+                        "The domains and accounts of Jitsi at {} will be removed. Active conferences will end. Conferences: {}, participants: {}",
                         status.domain, status.conferences, status.participants
                     );
                     let erasure = Erasure {

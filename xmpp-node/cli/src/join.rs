@@ -105,7 +105,7 @@ pub(super) async fn until_voter(
                     "this node was admitted to the cluster, but has made no progress for {} minutes",
                     STALL_TIMEOUT.as_secs() / 60
                 ),
-                "the node keeps trying; its log, and `xmpp cluster status -o wide` on a member, show the cause",
+                "the node keeps trying; to find the cause, check its log, or run `xmpp cluster status -o wide` on a member",
             ));
         }
         sleep(POLL_PERIOD).await;

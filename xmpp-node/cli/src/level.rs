@@ -41,7 +41,7 @@ impl<'a> Levels<'a> {
         let Some(level) = &status.level else {
             return Err(Failure::refused(
                 format!(
-                    "{} runs {}, which does not support levels",
+                    "{} runs {}, which does not support cluster feature levels",
                     status.name, status.version
                 ),
                 "upgrade the node, or use a member that runs a newer release",
@@ -129,7 +129,7 @@ pub(super) async fn raise(
     if !level.blocked_by.is_empty() {
         return Err(Failure::refused(
             format!(
-                "cannot raise the level to {to}: {}",
+                "cannot raise the feature level to {to}: {}",
                 level.blocked_by.join("; ")
             ),
             "upgrade or start these members; if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
@@ -137,7 +137,7 @@ pub(super) async fn raise(
     }
     if !yes {
         let warning = format!(
-            "raising the level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
+            "raising the feature level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
         );
         prompt::confirmed(&warning, "raise", "--yes")?;
     }

@@ -281,7 +281,7 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
                 Err(error) if error.kind() != ErrorKind::BrokenPipe => finish(
                     Err(Failure::refused(
                         format!("the output cannot be written: {error}"),
-                        "free space at the destination of standard output; the command itself has completed",
+                        "free up space at the destination of standard output; the command itself has completed",
                     )),
                     output,
                 ),
@@ -469,7 +469,7 @@ impl Failure {
             .with_fix(fixes::for_obstacle(*obstacle)),
             Self::Client(error @ ClientError::Malformed { .. }) => {
                 AdminError::new(ErrorCode::Internal, error.to_string())
-                    .with_fix("use the `xmpp` command of the node's own version")
+                    .with_fix("use an `xmpp` command of the same version as the node")
             }
             Self::Usage(reason) => AdminError::new(ErrorCode::Invalid, reason),
             Self::Misuse { message, fix } => {

@@ -44,7 +44,7 @@ pub(super) async fn recover(
         format!(
             "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
             survivors.name,
-            crate::managed::advice("on new nodes: xmpp cluster join <address>")
+            crate::managed::advice("run `xmpp cluster join <address>` on each new node")
         )
     })
 }

@@ -16,7 +16,7 @@ pub(crate) async fn reload(client: &AdminClient, output: Output) -> Result<Answe
 fn warnings(reloaded: &Reloaded) -> String {
     if let Some(fault) = &reloaded.unknown {
         return format!(
-            "Warning: certificates are up to date, but this release would not start again: {fault}\nFix: {}\n",
+            "Warning: certificates are up to date, but with this release and configuration the node would not start again: {fault}\nFix: {}\n",
             managed::advice("correct the configuration file before the next restart")
         );
     }

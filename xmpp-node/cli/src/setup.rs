@@ -32,7 +32,7 @@ pub(super) struct FirstDomain {
 pub(super) struct ListenCommand {
     /// Name of the interface, or an address of this host.
     interface: String,
-    /// Additional interfaces for bridges and clients, but not for other nodes.
+    /// Additional interfaces to listen on for bridges and clients. Other nodes do not use them.
     #[arg(value_name = "INTERFACE")]
     more: Vec<String>,
     /// Define a custom interface name for an address.
@@ -217,7 +217,7 @@ impl CertsCommand {
         let Some(certificate) = self.certificate else {
             if self.key != "none" {
                 return Err(Failure::Usage(
-                    "the certificate is missing: xmpp certs <key> <certificate> [<bundle>], or xmpp certs none".to_owned(),
+                    "the certificate is missing: run `xmpp certs <key> <certificate> [<bundle>]` or `xmpp certs none`".to_owned(),
                 ));
             }
             for key in ["certificate", "key", "chain"] {
@@ -296,7 +296,7 @@ fn skipped(path: &Path) -> String {
     );
     let line = |fault| {
         format!(
-            "Warning: {}: a block may be skipped: {fault}\n",
+            "Warning: {}: a PEM block may be skipped: {fault}\n",
             path.display()
         )
     };
@@ -388,7 +388,7 @@ fn text(path: &Path) -> Result<&str, Failure> {
 pub(super) fn success(home: &Home, text: &str) -> String {
     let runs = process::holder(home).ok().flatten().is_some();
     let next = match runs {
-        true => "; the change takes effect after `xmpp disable` and `xmpp enable`",
+        true => "; the change takes effect after you run `xmpp disable` and `xmpp enable`",
         false => "",
     };
     format!("Success: {text}{next}\n")

@@ -151,7 +151,7 @@ impl Move {
                         && to == StoreBackend::Postgresql
                         && store.state == StoreState::Gap =>
                 {
-                    let heading = "The store is in PostgreSQL, but this database lacks records. Finish restoring the database, or specify a newer copy. If there is none, run `xmpp store accept-gap`\n";
+                    let heading = "The store is in PostgreSQL, but this database lacks records. Finish restoring the database, or specify a newer copy. If no newer copy exists, run `xmpp store accept-gap`\n";
                     let mut answer = show(&status, heading, output)?;
                     answer.found = true;
                     return Ok(answer);
@@ -165,7 +165,7 @@ impl Move {
                             "the move was cancelled, and the store is in {}",
                             store.backend
                         ),
-                        "another `xmpp store move` command cancelled the move; run this command again to restart it",
+                        "another `xmpp store move` command cancelled the move; run this command again to restart the move",
                     ));
                 }
                 _ if self.no_wait => {
@@ -285,5 +285,5 @@ fn usage(storage: &Storage) -> String {
 const POLL: Duration = Duration::from_millis(500);
 /// How long a move waits for the first answer of a database.
 const FIRST_READ: Duration = Duration::from_secs(30);
-const ERASURES: &str = "Removed users and rooms are erased again. Messages whose moderation or retraction was in the missing records may reappear; remove them again.\n";
-const LEFT: &str = "The previous database is not emptied, because it was not copied completely. If it becomes available, move the store back to it to recover its rows.\n";
+const ERASURES: &str = "Removed users and rooms are erased again. Moderated or retracted messages may reappear if the record of their removal was lost; remove them again.\n";
+const LEFT: &str = "The previous database is not emptied, because it was not copied completely. If that database becomes available, move the store back there to recover the remaining rows.\n";

@@ -138,7 +138,8 @@ impl Target {
 
     fn show(&self) -> Result<Arc<ClientConfig>, Failure> {
         let needed = |file: &Option<PathBuf>, flag: &str| {
-            let missing = || Failure::Usage(format!("an admin port needs {flag} FILE"));
+            let missing =
+                || Failure::Usage(format!("connecting to an admin port needs {flag} FILE"));
             file.clone().ok_or_else(missing)
         };
         let files = PeerFiles {

@@ -32,7 +32,7 @@ use xmpp_node_client::nearest::instead;
 pub(super) enum UserCommand {
     /// Add a user.
     Add {
-        /// Name of the user, or the full address if it is not in the first domain.
+        /// Name of the user, or the full address if the user is not in the first domain.
         #[arg(value_parser = typed_user)]
         name: String,
         /// File with the password, or `-` for standard input [default: a prompt, or standard input].

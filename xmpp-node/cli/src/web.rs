@@ -88,7 +88,7 @@ pub(super) struct Account {
 pub(super) enum RoleName {
     /// Can view the pages.
     ReadOnly,
-    /// Can also change users, rooms and domains, and download backups.
+    /// Can view all pages, change users, rooms and domains, and download backups.
     Admin,
 }
 
@@ -204,7 +204,7 @@ impl Accounts {
             Ok(it) => it
                 .level
                 .is_none_or(|it| it.current < Level::V0_4.0)
-                .then_some("the cluster is below level 6"),
+                .then_some("the cluster is below feature level 6"),
             Err(ClientError::Unreachable { .. }) => Some("the node does not answer"),
             Err(error) => return Err(error.into()),
         };

@@ -53,7 +53,9 @@ pub fn fault(error: &clap::Error) -> Option<String> {
 pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<String> {
     let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());
     let fault = |place: &str| {
-        format!("{place} has a private key: put it into a file, and give the name of that file")
+        format!(
+            "{place} has a private key: save the key in a file, and specify the name of that file"
+        )
     };
     if arguments.iter().any(is_key) {
         return Some(fault("an argument"));

@@ -26,7 +26,7 @@ pub fn loss(survivors: &Survivors) -> String {
             "{name} led the cluster and has everything that was accepted, unless the other nodes continued without it"
         ),
         (0, false, Some(until)) => format!(
-            "{name} has everything that was accepted until {} UTC; what was accepted later may be lost",
+            "{name} has everything that was accepted until {} UTC; data accepted later may be lost",
             until.shown()
         ),
         (0, false, None) => {
@@ -254,7 +254,7 @@ fn refusal_text(refusal: &RefusalStatus) -> String {
         RefusalReason::WrongSecret => "authentication failure: its secret is wrong",
         RefusalReason::WrongCertificate => "authentication failure: wrong certificate for bridge",
         RefusalReason::UnknownBridge => "authentication failure: no bridge has this name",
-        RefusalReason::Conflict => "name in use: it is served by another stream",
+        RefusalReason::Conflict => "name in use: another connection already uses this name",
         RefusalReason::TooManyFailures => "authentication failure: too many failed attempts",
     };
     let (from, count, at) = (&refusal.from, refusal.count, refusal.at.shown());

@@ -17,13 +17,13 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         "unknown_bridge" => {
             format!("add {subject} to spec.bridges of XmppCluster {name}, or correct the name in the bridge")
         }
-        "member_unreachable" => format!("kubectl describe pod {subject}; the operator repairs the member automatically where possible"),
+        "member_unreachable" => format!("run `kubectl describe pod {subject}` to find the cause; the operator repairs the member automatically where possible"),
         "quorum_lost" | "not_ready" | "member_not_ready" | "not_a_member" | "duplicate_member" | "learner_behind" | "learner_idle"
         | "node_unreachable" | "two_clusters" => {
             format!("`kubectl xmpp plan {name}` shows the operator's next step, or why it is waiting")
         }
         "certificate_expiry" => {
-            "check that the operator is running, because it renews the certificates that it generates; you \
+            "check that the operator is running, because generated certificates are renewed by the operator; you \
              must renew a certificate from spec.tls.secretRef yourself".to_owned()
         }
         "state_differs" => format!(
@@ -40,13 +40,13 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
                         programs from writing to these disks"
             .to_owned(),
         "disk_hangs" => format!(
-            "check the volume and the Node of {subject}; if the volume is permanently lost: kubectl annotate \
-             pod {subject} xmppcluster.dev/replace=volume"
+            "check the volume and the Node of {subject}; if the volume is permanently lost, run `kubectl \
+             annotate pod {subject} xmppcluster.dev/replace=volume`"
         ),
         "round_trip_too_long" => "schedule the members on machines that are closer together".to_owned(),
         "store_failed" if finding.object.starts_with("node ") => format!(
-            "fix the reported error; if the volume is damaged: kubectl annotate pod {subject} \
-             xmppcluster.dev/replace=volume"
+            "fix the reported error; if the volume is damaged, run `kubectl annotate pod {subject} \
+             xmppcluster.dev/replace=volume`"
         ),
         "store_full" if finding.object.starts_with("node ") => format!(
             "raise spec.storage.size of XmppCluster {name}, if the storage class allows volume expansion"

@@ -98,7 +98,7 @@ impl Report {
         // Writing to a string cannot fail.
         let _ = writeln!(
             text,
-            "{line}\nChecked: {} of {} nodes, {} DNS servers, {} of {} ports, {} certificates in files.",
+            "{line}\nChecked: {} of {} nodes, {} DNS server(s), {} of {} ports, {} certificate(s) in files.",
             at.nodes,
             at.nodes_asked,
             at.dns_servers,

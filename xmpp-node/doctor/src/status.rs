@@ -52,8 +52,8 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
         let mut fixes = vec!["fix each unreachable member; this member keeps its state and queues".to_owned()];
         fixes.extend(away.clone().map(|peer| reached_again(peer, status)));
         fixes.push(
-            "if their addresses have changed: xmpp cluster reach <address>; if their disks are permanently \
-             lost: xmpp cluster recover"
+            "if the members' addresses have changed, run `xmpp cluster reach <address>`; if their disks are permanently \
+             lost, run `xmpp cluster recover`"
                 .to_owned(),
         );
         Finding {
@@ -148,12 +148,14 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
             let or = match status.has_quorum() {
                 false => String::new(),
                 true => format!(
-                    "; to save the stanzas in its data directory, run xmpp rescue <file> on it; if it is \
+                    "; to save the stanzas in that member's data directory, run `xmpp rescue <file>` on the member; if it is \
                      permanently lost: xmpp cluster remove {to}"
                 ),
             };
             let (host, port) = (at.host(), at.port());
-            format!("start {to} (`xmpp enable` there), or open TCP port {port} to {host}{or}")
+            format!(
+                "start {to} (run `xmpp enable` on its host), or open TCP port {port} to {host}{or}"
+            )
         }
         Some(LinkCause::NoAddress) => format!(
             "add an A or AAAA record for {}, or an entry in /etc/hosts on {from}",
@@ -165,7 +167,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
         ),
         Some(LinkCause::OtherNode) => {
             format!(
-                "it lost its state or was reset; on {to}: xmpp cluster join {}",
+                "the member lost its state or was reset; on {to}: xmpp cluster join {}",
                 status.address
             )
         }
@@ -183,11 +185,11 @@ fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> String {
     let bundle = failure.and_then(|failure| failure.reason.rsplit_once(" is not in "));
     match bundle {
         Some((_, bundle)) => format!(
-            "on {from}: append the certificate of {to} (its `peer.certificate` file) to {bundle}; then: xmpp reload"
+            "on {from}: append the certificate of {to} (its `peer.certificate` file) to {bundle}; then run `xmpp reload`"
         ),
         None => format!(
             "compare the clocks of {from} and {to} (`date -u`), and check that each trusts the other's \
-             certificate (`peer.ca` or `peer.trust` in node.toml); run xmpp doctor on {to} for details"
+             certificate (`peer.ca` or `peer.trust` in node.toml); run `xmpp doctor` on {to} for details"
         ),
     }
 }

@@ -67,7 +67,7 @@ pub(super) async fn extract(
     let Some(ca) = open(chosen.fetch().await?, with)?.contents.domain_ca else {
         return Err(Failure::refused(
             format!("{}: this backup has no domain CA", chosen.place),
-            "use a backup written by release 0.4.0 or later, of a cluster that generated its own CA",
+            "use a backup from a cluster that generated its own CA and ran release 0.4.0 or later",
         ));
     };
     let [certificate, key] = [DOMAIN_CA.certificate, DOMAIN_CA.key].map(|name| folder.join(name));

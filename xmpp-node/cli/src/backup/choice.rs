@@ -51,7 +51,7 @@ pub(super) fn choose<'a>(
     if !future.is_empty() && all.len() > 1 {
         doubts.push(Warning {
             problem: format!(
-                "cannot determine the newest backup, because these have a date in the future: {}",
+                "cannot determine the newest backup, because these backups have a date in the future: {}",
                 dated::listed(&future)
             ),
             fix: format!(

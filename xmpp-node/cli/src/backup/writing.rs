@@ -374,7 +374,8 @@ async fn sealed<W: Write>(
 
 fn odd() -> Unwritten {
     Failure::Local(
-        "the node sent an invalid backup: use the `xmpp` command of the node's release".to_owned(),
+        "the node sent an invalid backup: use an `xmpp` command from the same release as the node"
+            .to_owned(),
     )
     .into()
 }

@@ -16,7 +16,7 @@ pub(crate) struct Options {
     /// Services to enable.
     #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
     with: Vec<Service>,
-    /// Retention of archived messages in days, or `never` to keep them forever [default: never].
+    /// Number of days to keep archived messages, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
     /// Maximum data that a user can store per day, excluding file contents. The value `default` means 100MiB.
@@ -37,13 +37,13 @@ struct Files {
     /// Maximum file size. The value `default` means 10MiB, or 1GiB with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     file_bytes: Option<Setting<u64>>,
-    /// Upload quota per user and day. The value `default` means ten times the maximum file size.
+    /// Daily upload quota per user. The value `default` means ten times the maximum file size.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     daily_bytes: Option<Setting<u64>>,
     /// Maximum total size of all files. The value `default` means 4GiB, or unlimited with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
-    /// Retention of files in days [default: 30].
+    /// Number of days to keep uploaded files [default: 30].
     #[arg(long, value_name = "DAYS")]
     file_days: Option<u32>,
     /// Store new files in this S3 bucket.
@@ -58,7 +58,7 @@ struct Files {
     /// Key prefix in the bucket, such as chat/files, or '' for none.
     #[arg(long, value_name = "FOLDER")]
     bucket_prefix: Option<String>,
-    /// PEM file with the CA of the S3 endpoint, if it is not in the nodes' system trust store, or '' for none.
+    /// PEM file with the CA of the S3 endpoint, if the nodes do not already trust that CA. Pass '' to remove it.
     #[arg(long, value_name = "FILE")]
     bucket_ca_file: Option<String>,
     /// S3 access key ID.

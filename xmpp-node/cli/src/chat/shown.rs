@@ -117,9 +117,18 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
     let clients = "set clients.listen in node.toml, and restart the node";
     let https = "run `xmpp chat listen` on every member, and restart each";
     [
-        (!has_clients && !has_http)
-            .then(|| format!("a client port on {name}: {}", advice(clients))),
-        (!has_http).then(|| format!("the HTTPS port for {who} on {name}: {}", advice(https))),
+        (!has_clients && !has_http).then(|| {
+            format!(
+                "a client port on {name} is not configured: {}",
+                advice(clients)
+            )
+        }),
+        (!has_http).then(|| {
+            format!(
+                "the HTTPS port for {who} on {name} is not configured: {}",
+                advice(https)
+            )
+        }),
         chat.upload
             .is_none()
             .then(|| format!("files: {}", advice(files))),

@@ -25,7 +25,7 @@ pub(crate) struct LimitArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct ContactArguments {
-    /// Set the contact addresses for a purpose, such as admin=mailto:admin@example.test. An empty value removes them.
+    /// Set the contact addresses of one type, such as admin=mailto:admin@example.test. An empty value removes them.
     #[arg(long, value_name = "PURPOSE=URI", value_parser = pair)]
     set: Vec<(String, String)>,
 }

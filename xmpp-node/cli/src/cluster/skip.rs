@@ -111,12 +111,12 @@ impl SkipArguments {
                     fault.id
                 ),
                 format!(
-                    "this node retries the step every 30 seconds; if it still fails, run the same release as {member}, or replace this member"
+                    "this node retries the step every 30 seconds; if the step still fails, install the same release as {member}, or replace this member"
                 ),
             )),
             Verdict::NoMajority if !self.force => Err(Failure::refused(
                 "cannot check whether other members have applied the step, because no majority is reachable",
-                "start the other members; if they are lost, add --force and then run xmpp cluster recover",
+                "start the other members; if they are lost, add --force and then run `xmpp cluster recover`",
             )),
             Verdict::Safe | Verdict::NoMajority => Ok(halt),
         }

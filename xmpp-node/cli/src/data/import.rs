@@ -33,7 +33,7 @@ pub(crate) struct ImportArguments {
     /// Domain of the users in an ejabberd database without a `server_host` column.
     #[arg(long, value_name = "DOMAIN")]
     database_domain: Option<String>,
-    /// Import as much as possible, and skip data for which a domain, a service or space is missing.
+    /// Import as much as possible, and skip data that needs a missing domain, a disabled service or more space.
     #[arg(long)]
     force: bool,
     /// Directory for temporary files, which need about as much space as the source [default: TMPDIR, or /tmp].
@@ -206,7 +206,7 @@ async fn missing_domains(
         };
         let how = match kind {
             DomainKind::Users => {
-                " with its SRV records, and with --certificate-file and --key-file unless the nodes' certificate is valid for it"
+                " with its SRV records, and with --certificate-file and --key-file unless the nodes' certificate is valid for that domain"
             }
             DomainKind::Rooms => "",
         };

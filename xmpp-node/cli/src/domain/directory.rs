@@ -27,11 +27,13 @@ pub(crate) struct DirectoryOptions {
     oidc: OidcOptions,
     #[command(flatten)]
     hook: HookOptions,
-    /// Restrict login to members of these groups, given as an LDAP filter or a group name in tokens. Can be repeated
+    /// Restrict login to members of these groups. Specify an LDAP filter, or a group name from the
+    /// groups claim of OpenID Connect tokens. Can be repeated
     /// [default: all users].
     #[arg(long, value_name = "GROUPS")]
     login_groups: Vec<String>,
-    /// Groups whose members appear in each other's rosters, given as an LDAP filter, a group name in tokens, or `*`.
+    /// Groups whose members appear in each other's rosters. Specify an LDAP filter, a group name from the
+    /// groups claim of OpenID Connect tokens, or `*`.
     #[arg(long, value_name = "GROUPS")]
     shared_groups: Vec<String>,
     /// PEM file with the CA of the directory server [default: each node's system trust store].
@@ -57,7 +59,7 @@ struct LdapOptions {
     /// User search filter, in which %u is the login name [default: (uid=%u)].
     #[arg(long, value_name = "FILTER")]
     ldap_filter: Option<String>,
-    /// DN to bind as for searches [default: anonymous].
+    /// DN of the LDAP account that performs searches [default: anonymous].
     #[arg(long, value_name = "DN")]
     ldap_bind_dn: Option<String>,
     /// File with the bind password, or `-` for standard input.
@@ -94,16 +96,16 @@ struct OidcOptions {
     /// Allow login with tokens from this OpenID Connect issuer.
     #[arg(long, value_name = "URL")]
     oidc_issuer: Option<String>,
-    /// An accepted value of `aud`. Can be repeated.
+    /// Accepted value of the token's `aud` (audience) claim. Can be repeated.
     #[arg(long, value_name = "TEXT")]
     oidc_audience: Vec<String>,
-    /// The claim with the user's name or address [default: `preferred_username`].
+    /// Token claim that contains the user's name or address [default: `preferred_username`].
     #[arg(long, value_name = "CLAIM")]
     oidc_name_claim: Option<String>,
-    /// The claim with the user's display name [default: name].
+    /// Token claim that contains the user's display name [default: name].
     #[arg(long, value_name = "CLAIM")]
     oidc_display_claim: Option<String>,
-    /// The claim with the user's groups [default: groups].
+    /// Token claim that contains the user's groups [default: groups].
     #[arg(long, value_name = "CLAIM")]
     oidc_groups_claim: Option<String>,
 }
@@ -113,7 +115,7 @@ struct HookOptions {
     /// Check passwords with a POST request to this URL.
     #[arg(long, value_name = "URL")]
     hook_url: Option<String>,
-    /// File with the bearer token to send to the hook, or `-` for standard input.
+    /// File with the bearer token to send to --hook-url, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     hook_secret_file: Option<PathBuf>,
 }
@@ -222,7 +224,8 @@ impl DirectoryOptions {
     fn change_hook(&self, hook: &mut Hook) -> Result<(), Failure> {
         if !(self.login_groups.is_empty() && self.shared_groups.is_empty()) {
             return Err(Failure::Usage(
-                "--login-groups and --shared-groups cannot be used with a hook".to_owned(),
+                "--login-groups and --shared-groups cannot be used with a hook (--hook-url)"
+                    .to_owned(),
             ));
         }
         set(&mut hook.url, self.hook.hook_url.clone());
@@ -287,7 +290,7 @@ fn require(is_set: bool, option: &str) -> Result<(), Failure> {
 }
 
 fn missing(option: &str) -> Failure {
-    Failure::Usage(format!("the directory needs {option}"))
+    Failure::Usage(format!("login through the directory needs {option}"))
 }
 
 /// One filter of LDAP for what any of these finds.

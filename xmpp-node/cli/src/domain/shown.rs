@@ -44,7 +44,7 @@ pub(super) fn render(domain: &DomainStatus) -> String {
     let rows = [
         ("Domain", Some(format!("{}{kind}", domain.name))),
         (
-            "Admits",
+            "Login",
             Some(ways(
                 directory.map(|it| it.place.clone()),
                 domain.passwords,

@@ -71,7 +71,7 @@ impl TokenOptions {
                     .filter(|it| *it != of_file);
                 kept.ok_or_else(|| {
                     Failure::Usage(
-                        "tokens need --token-key-file, --jwks-file, --jwks-url or --key-server"
+                        "to be verified, tokens need --token-key-file, --jwks-file, --jwks-url or --key-server"
                             .to_owned(),
                     )
                 })?

@@ -149,7 +149,7 @@ pub(crate) async fn wait_for(
         }
         if Instant::now() > deadline {
             return Err(Failure::Local(format!(
-                "the node was started and does not answer on its socket after {} s; see its log",
+                "the node was started but does not answer on its socket after {} s; see its log",
                 START_STOP_TIMEOUT.as_secs()
             )));
         }

@@ -228,7 +228,7 @@ impl Made {
                 "Success: {node} is the first member of the cluster for {domain}, with rooms, history and files\n\n"
             ),
             None => format!(
-                "Success: {node} is running and empty; next: `xmpp restore <place>`, then `xmpp invite`\n\n"
+                "Success: {node} is running and empty; next, run `xmpp restore <place>`, then `xmpp invite`\n\n"
             ),
         };
         let who = match has_certificate {
@@ -242,7 +242,7 @@ impl Made {
                 self.ca_fingerprint
             ),
             None => format!(
-                "If the backup contains a CA, the restore replaces {} with it.\nIf the backup contains the web account {WEB_USER}, that account's password replaces the one below.",
+                "If the backup contains a CA, the restore replaces {} with that CA.\nIf the backup contains the web account {WEB_USER}, that account's password replaces the one below.",
                 self.ca_file.display()
             ),
         };

@@ -179,7 +179,7 @@ impl Joined {
     fn text(&self) -> String {
         let survives = match (self.voters - 1) / 2 {
             0 => "three members are required to survive the loss of one".to_owned(),
-            lost => format!("it survives the loss of {lost}"),
+            lost => format!("the cluster survives the loss of {lost}"),
         };
         format!(
             "Success: {} has joined the cluster for {}, which has {} members; {survives}\n\n{}",

@@ -51,7 +51,7 @@ pub(crate) struct Setup {
     /// Comma-separated features to disable, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
-    /// Reset all omitted settings to their defaults. Without this option, --domain keeps them.
+    /// Reset all omitted settings to their defaults. Otherwise, omitted settings are kept when you use --domain.
     #[arg(long)]
     replace: bool,
     /// Show the settings without changing anything. No running node is required.
@@ -298,7 +298,7 @@ impl Outcome {
         };
         if has_users {
             text += &format!(
-                "\nTo import Prosody's users and passwords: xmpp data import --domain {0} DIRECTORY\nTo add another user: xmpp user add NAME@{0}\n",
+                "\nTo import Prosody's users and passwords, run `xmpp data import --domain {0} DIRECTORY`\nTo add another user, run `xmpp user add NAME@{0}`\n",
                 self.domain
             );
         }
@@ -344,8 +344,8 @@ fn env_lines(jitsi: &Jitsi) -> Vec<String> {
 }
 
 const WHERE: &str = "
-Jitsi reaches the cluster through HAProxy, whose configuration `xmpp jitsi haproxy` prints. With the compose.override.yaml of
-deploy/examples/jitsi, HAProxy replaces Prosody under the same name. If it runs elsewhere, put its address into Jitsi's .env:
+Jitsi reaches the cluster through HAProxy. Run `xmpp jitsi haproxy` for its configuration. With the compose.override.yaml of
+deploy/examples/jitsi, HAProxy replaces Prosody under the same name. If HAProxy runs elsewhere, put its address into Jitsi's .env:
 XMPP_SERVER=ADDRESS
 XMPP_BOSH_URL_BASE=http://ADDRESS:5280
 ";

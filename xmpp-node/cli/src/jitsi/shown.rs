@@ -18,7 +18,7 @@ pub(super) fn status(details: &JitsiDetails, output: Output) -> Result<Answer, F
     let answer = Answer::of(output, &value, || {
         let bridges: String = match &status.videobridges[..] {
             [] => format!(
-                "Videobridge : none; they log in as {}\n",
+                "Videobridge : none; videobridges log in as {}\n",
                 status.videobridge_user
             ),
             some => some.iter().map(videobridge).collect(),

@@ -58,7 +58,8 @@ impl CertificateFacts {
     pub(super) fn read(der: &[u8]) -> Result<Self, String> {
         let parsed = certificate(der)?;
         let names = parsed.subject_alternative_name();
-        let names = names.map_err(|error| format!("its names are malformed: {error}"))?;
+        let names = names
+            .map_err(|error| format!("the subject alternative names are malformed: {error}"))?;
         Ok(Self {
             subject: printable(&parsed.subject().to_string()),
             issuer: printable(&parsed.issuer().to_string()),
@@ -90,7 +91,7 @@ impl RequestFacts {
         let parsed = request(der)?;
         parsed
             .verify_signature()
-            .map_err(|_| "it is not signed by its own key".to_owned())?;
+            .map_err(|_| "the request is not signed by its own key".to_owned())?;
         let info = &parsed.certification_request_info;
         let names = parsed.requested_extensions().and_then(|mut extensions| {
             extensions.find_map(|extension| match extension {
@@ -113,7 +114,7 @@ impl KeyFacts {
     pub(super) fn read(key: &PrivateKeyDer<'_>) -> Result<Self, String> {
         let public = public_half(key)?;
         let (_, parsed) = SubjectPublicKeyInfo::from_der(&public)
-            .map_err(|error| format!("its public key cannot be read: {error}"))?;
+            .map_err(|error| format!("the public key cannot be read: {error}"))?;
         Ok(Self {
             key: kind_of_key(&parsed),
             key_sha256: fingerprint(&public),
@@ -125,7 +126,8 @@ impl KeyFacts {
 /// It is no certificate.
 pub(super) fn certificate(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     let parsed = X509Certificate::from_der(der);
-    let (_, parsed) = parsed.map_err(|error| format!("it is not a certificate: {error}"))?;
+    let (_, parsed) =
+        parsed.map_err(|error| format!("the content is not a certificate: {error}"))?;
     Ok(parsed)
 }
 
@@ -134,7 +136,7 @@ pub(super) fn certificate(der: &[u8]) -> Result<X509Certificate<'_>, String> {
 pub(super) fn request(der: &[u8]) -> Result<X509CertificationRequest<'_>, String> {
     let parsed = X509CertificationRequest::from_der(der);
     let (_, parsed) =
-        parsed.map_err(|error| format!("it is not a certificate request: {error}"))?;
+        parsed.map_err(|error| format!("the content is not a certificate request: {error}"))?;
     Ok(parsed)
 }
 

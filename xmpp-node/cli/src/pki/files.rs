@@ -87,7 +87,7 @@ impl Dir {
         let (contents, warnings) = self.read_quietly(name)?;
         for warning in warnings {
             say(format_args!(
-                "Warning: {name}: a block may be skipped: {warning}\n"
+                "Warning: {name}: a PEM block may be skipped: {warning}\n"
             ));
         }
         Ok(contents)
@@ -188,7 +188,7 @@ impl Dir {
             let path = self.path(name);
             if !force && std::fs::symlink_metadata(&path).is_ok() {
                 return Err(Failure::Usage(format!(
-                    "{} exists: choose another name, or replace it with --force, which makes certificates for the old key unusable",
+                    "{} exists: choose another name, or replace the file with --force, which makes certificates for the old key unusable",
                     path.display()
                 )));
             }

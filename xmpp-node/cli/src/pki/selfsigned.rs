@@ -20,7 +20,7 @@ use crate::{Answer, Failure, Output};
 pub(super) struct SelfsignedCommand {
     /// Name of the files, without `.crt` and `.key`.
     basename: String,
-    /// As for `pki csr`: `CN:<domain>`, `subjectAltName:<name>,<name>...`
+    /// Certificate attributes, as for `pki csr`: `CN:<domain>`, `subjectAltName:<name>,<name>...`
     #[arg(required = true, value_name = "KEY:VALUE")]
     attributes: Vec<Attribute>,
     /// Validity period in days.

@@ -63,7 +63,7 @@ pub(crate) struct Rules {
     /// Comma-separated room configuration fields that owners cannot change, such as persistentroom.
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     fixed: Vec<String>,
-    /// Open a new room before its owner has configured it.
+    /// Allow users to enter a new room before its owner has configured it.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     unlocked: Option<bool>,
     /// Pattern for tenant domains, such as 'conference.*.example.test'. Each tenant has separate rooms.

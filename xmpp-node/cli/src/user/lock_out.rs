@@ -37,10 +37,12 @@ impl LockOut {
         let effect = match (disables, user.directory) {
             (false, _) => "only the new password works".to_owned(),
             (true, false) => {
-                format!("the user is disabled. Set a new password before `xmpp user enable {name}`")
+                format!(
+                    "the user is disabled. Set a new password before you run `xmpp user enable {name}`"
+                )
             }
             (true, true) => format!(
-                "the user is disabled. Replace its credentials in the directory before `xmpp user enable {name}`"
+                "the user is disabled. Replace the user's credentials in the directory before you run `xmpp user enable {name}`"
             ),
         };
         if self.consent.is_needed() {

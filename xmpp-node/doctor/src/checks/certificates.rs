@@ -42,7 +42,7 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         "the configuration is invalid, so the node cannot start with it",
     );
     let lines = faults.iter().map(Fault::to_string);
-    let check = format!("correct these keys, then run: xmpp-node --config {path} --check");
+    let check = format!("correct these keys, then run `xmpp-node --config {path} --check`");
     vec![finding.all_seen(lines).mended_by(check)]
 }
 
@@ -157,7 +157,7 @@ fn of_port(
     let place = Place {
         object: format!("certificate {}", leaf.shown()),
         seen: format!("seen at {}{of}, for {}", port.address, port.service.shown()),
-        renewed: format!("into the files of the node{of}, then: xmpp reload"),
+        renewed: format!("into the files of the node{of}, then run `xmpp reload`"),
         chain_file: None,
         name,
     };
@@ -367,7 +367,7 @@ fn distrust(
                 .chain_file
                 .unwrap_or("the file set in `component.chain`");
             Some(evidence(finding).mended_by(format!(
-                "append the certificate of {issuer} to {file}, so that each certificate is followed by its issuer, then run: xmpp reload; if it is a root CA, add it to the trusted CAs instead"
+                "append the certificate of {issuer} to {file}, so that each certificate is followed by its issuer, then run `xmpp reload`; if the missing issuer is a root CA, add it to the trusted CAs instead"
             )))
         }
         Some(Err(Distrust::UnknownIssuer)) => {

@@ -31,7 +31,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         ]
         .map(Code::text);
         for finding in found.iter_mut().filter(|it| changes.contains(&&*it.code)) {
-            finding.fix = "first restore the quorum (see the finding `quorum_lost`), then run xmpp doctor again".to_owned();
+            finding.fix = "first restore the quorum (see the finding `quorum_lost`), then run `xmpp doctor` again".to_owned();
         }
     }
     found.extend(releases::skew(&all));
@@ -141,8 +141,8 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.all_seen(members).mended_by(
-                "give each node a unique name and peer.advertise; to remove an obsolete member: xmpp rescue \
-                 <file> on it, then xmpp cluster remove <name>",
+                "give each node a unique name and peer.advertise; to remove an obsolete member, run `xmpp rescue \
+                 <file>` on that member, then `xmpp cluster remove <name>`",
             )
         })
         .collect()
@@ -173,9 +173,9 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
             finding
                 .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
                 .mended_by(format!(
-                    "check the log, disk and network of {name}: it must replicate entries faster than the \
-                     cluster writes them; to start over: xmpp rescue <file> on it, xmpp cluster remove \
-                     {name}, then on it xmpp cluster join {}",
+                    "check the log, disk and network of {name}, which must replicate entries faster than the cluster \
+                     writes them; to start over, run `xmpp rescue <file>` on that node, then `xmpp cluster remove \
+                     {name}`, and finally `xmpp cluster join {}` on that node",
                     status.address
                 ))
         })
@@ -234,9 +234,9 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 let names: Vec<String> = member.peers.iter().map(shown).collect();
                 format!("{} lists {}", member.name, names.join(", "))
             }));
-            finding
-                .all_seen(lines)
-                .mended_by(format!("on {name}: xmpp cluster join {at}; or stop it"))
+            finding.all_seen(lines).mended_by(format!(
+                "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
+            ))
         })
         .collect()
 }
@@ -328,7 +328,7 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
                 status.name, status.votes_needed
             ))
             .mended_by(format!(
-                "add nodes until there are 3, 5 or 7; on each new one: xmpp cluster join {}",
+                "add nodes until there are 3, 5 or 7; on each new node, run `xmpp cluster join {}`",
                 status.address
             )),
     )

@@ -219,7 +219,7 @@ fn ttl(right: &str, record: &Srv) -> Option<Finding> {
     const WEEK: u32 = 604_800;
     let effect = match record.ttl {
         0 => "answers are not cached, so every connection attempt depends on the DNS server",
-        ttl if ttl > WEEK => "a change can take that long to reach all resolvers",
+        ttl if ttl > WEEK => "resolvers may keep using an outdated record for that long",
         _ => return None,
     };
     let what = format!("the TTL is {} s: {effect}", record.ttl);

@@ -64,7 +64,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 let object = format!("node {at}");
                 let finding = Finding::new(Code::NodeUnreachable, Severity::Fault, object, what);
                 let fix = match reason.contains("Permission denied") {
-                    true => "only root and the user that runs the node can access the admin socket: sudo xmpp doctor",
+                    true => "only root and the user that runs the node can access the admin socket, so run `sudo xmpp doctor`",
                     false if reason.contains("the node is halted") => "on one halted member, run `xmpp cluster skip` with the step shown in the error",
                     false => {
                         "start the node (`xmpp enable` or `xmpp-node --config FILE`), or correct --socket, \
@@ -85,7 +85,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
             let object = format!("node {}", member.name);
             let finding = Finding::new(Code::NotAsked, Severity::Notice, object, what);
             Some(finding.seen(reason).mended_by(format!(
-                "allow this machine to reach the node's admin port ({host}), or run on that node: xmpp doctor"
+                "allow this machine to reach the node's admin port ({host}), or run `xmpp doctor` on that node"
             )))
         })
         .collect()

@@ -113,8 +113,8 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
                 format!("the port for {shown} on {of} is open, but does not respond as expected");
             let finding = Finding::new(Code::WrongService, severity, object, what);
             Some(finding.seen(format!("{at}: {reason}")).mended_by(format!(
-                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that machine); if it \
-                 is xmpp-node, check its domain and its log",
+                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that machine); if the \
+                 program is xmpp-node, check the node's domain and log",
                 at.port()
             )))
         }

@@ -101,7 +101,8 @@ fn judge(
             Code::StreamRefused,
             "stream",
             "the server redirects bridges because it is shutting down or has no quorum".to_owned(),
-            "run xmpp cluster status on that node to see which members are unreachable".to_owned(),
+            "run `xmpp cluster status` on that node to see which members are unreachable"
+                .to_owned(),
         ),
         Outcome::NotOpened(..) => (
             Code::StreamRefused,
@@ -121,7 +122,7 @@ fn judge(
             format!("the server rejected the secret for {bridge}"),
             format!(
                 "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into the secret \
-                 file; if the bridge is not listed: xmpp callbridge add {bridge}"
+                 file; if the bridge is not listed, run `xmpp callbridge add {bridge}`"
             ),
         ),
     };

@@ -72,12 +72,12 @@ fn too_early(nodes: &[(&NodeStatus, &WebAppStatus)]) -> Option<Finding> {
         Code::LevelTooLow,
         Severity::Warning,
         "key clients.anonymous",
-        format!("anonymous login requires cluster level {ANONYMOUS_LEVEL}"),
+        format!("anonymous login requires cluster feature level {ANONYMOUS_LEVEL}"),
     );
     Some(
         finding
             .seen(format!("{}: the level is {level}", status.name))
-            .mended_by("when all nodes run this release: xmpp cluster level raise"),
+            .mended_by("upgrade all nodes to this release, then run `xmpp cluster level raise`"),
     )
 }
 
@@ -87,8 +87,8 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     if used.saturating_mul(5) < most.saturating_mul(4) {
         return None;
     }
-    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms: xmpp room list, then xmpp room \
-     destroy NAME";
+    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms, run `xmpp room list`, then \
+     `xmpp room destroy NAME`";
     let (what, fix) = match name.as_str() {
         "anonymous_users" => (
             "anonymous users",
@@ -96,12 +96,12 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
         ),
         "room_occupants" => (
             "occupants of the largest room",
-            "split the occupants across several rooms; xmpp room list shows the size of each room",
+            "split the occupants across several rooms; run `xmpp room list` to see the size of each room",
         ),
         "kept_bytes" => (
             "bytes of the memory budget for rooms",
-            "`xmpp abuse top` shows the heaviest users; raise the budget with xmpp cluster limits --budget \
-             muc=SIZE, or remove unused rooms with xmpp room remove NAME",
+            "`xmpp abuse top` shows the heaviest users; raise the budget with `xmpp cluster limits --budget \
+             muc=SIZE`, or remove unused rooms with `xmpp room remove NAME`",
         ),
         other => (other, destroy),
     };
@@ -146,7 +146,7 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             "clients receive no password for this TURN server",
         );
         finding.seen(relay.to_string()).mended_by(
-            "in the server's [[relay]] section, set `secret` to a file that contains its `static-auth-secret`",
+            "in the server's [[relay]] section, set `secret` to a file that contains the TURN server's `static-auth-secret`",
         )
     });
     silent.into_iter().chain(open).collect()

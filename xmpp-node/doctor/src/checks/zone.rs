@@ -104,9 +104,9 @@ fn by_kubernetes(owner: &str) -> Option<String> {
         return None;
     };
     Some(format!(
-        "list the endpoints of the Service: kubectl get endpointslices -n {namespace} -l \
-         kubernetes.io/service-name={service}; if there are none, kubectl xmpp doctor -n {namespace} shows \
-         why"
+        "list the endpoints of the Service with `kubectl get endpointslices -n {namespace} -l \
+         kubernetes.io/service-name={service}`; if there are none, run `kubectl xmpp doctor -n {namespace}` \
+         to find the cause"
     ))
 }
 

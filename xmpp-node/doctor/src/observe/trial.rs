@@ -107,18 +107,25 @@ async fn attempt(
         return Outcome::NotSecured("the server presented no certificate".to_owned());
     };
     if !leaf.covers(domain) {
-        return Outcome::NotSecured(format!("its certificate is not valid for {domain}"));
+        return Outcome::NotSecured(format!(
+            "the server's certificate is not valid for {domain}"
+        ));
     }
     let now = super::now();
     if now < leaf.not_before || now > leaf.not_after {
         let (from, to) = (leaf.not_before.shown(), leaf.not_after.shown());
-        return Outcome::NotSecured(format!("its certificate is valid from {from} to {to} only"));
+        return Outcome::NotSecured(format!(
+            "the server's certificate is valid from {from} to {to} only"
+        ));
     }
     let trust = roots.map(|roots| trust::judge(&chain, roots));
     match trust {
         None => return Outcome::NotSecured("no CA is trusted (--trust)".to_owned()),
         Some(Err(Distrust::UnknownIssuer)) => {
-            return Outcome::NotSecured(format!("no trusted CA issued {}", leaf.shown()));
+            return Outcome::NotSecured(format!(
+                "no trusted CA issued the certificate {}",
+                leaf.shown()
+            ));
         }
         Some(Err(Distrust::Other(reason))) => return Outcome::NotSecured(reason),
         Some(Ok(())) => {}

@@ -41,7 +41,7 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
         (RefusalReason::WrongSecret, Some(other)) => (
             Code::SecretOfAnotherBridge,
-            format!("it has the secret of {other}"),
+            format!("the bridge has the secret of {other}"),
             format!("{reveal}, or rename the bridge to {other} if its name is wrong"),
         ),
         (RefusalReason::WrongSecret, None) => {
@@ -49,23 +49,25 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
         }
         (RefusalReason::WrongCertificate, _) => (
             Code::WrongCertificate,
-            "it presented no certificate that is valid for its name".to_owned(),
+            "the bridge presented no certificate that is valid for its name".to_owned(),
             format!(
                 "give {name} a certificate for its address, issued by the CA in `component.client_ca`"
             ),
         ),
         (RefusalReason::UnknownBridge, Some(other)) => (
             Code::UnknownBridge,
-            format!("no bridge has that name, and it has the secret of {other}"),
             format!(
-                "set the unique name in the bridge's settings to {other}, or: xmpp callbridge add {name}"
+                "no bridge has that name, but the connecting program has the secret of {other}"
+            ),
+            format!(
+                "set the unique name in the bridge's settings to {other}, or run `xmpp callbridge add {name}`"
             ),
         ),
         (RefusalReason::UnknownBridge, None) => (
             Code::UnknownBridge,
             "no bridge has that name".to_owned(),
             format!(
-                "xmpp callbridge add {name}, or correct the unique name in the bridge's settings"
+                "run `xmpp callbridge add {name}`, or correct the unique name in the bridge's settings"
             ),
         ),
         (RefusalReason::Conflict, _) => (
@@ -75,7 +77,7 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
         ),
         (RefusalReason::TooManyFailures, _) => (
             Code::TooManyFailures,
-            "too many previous attempts failed, so its secret was not checked".to_owned(),
+            "too many previous attempts failed, so the bridge's secret was not checked".to_owned(),
             format!(
                 "correct the secrets of the bridges that connect from {}, then wait 30 seconds",
                 refusal.from
@@ -110,12 +112,12 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
     let finding = Finding::new(Code::BridgeDetached, Severity::Warning, object, what);
     let mut finding = finding
         .seen(format!(
-            "{} stanzas are queued for it; after timing.detach_timeout they are returned as errors",
+            "{} stanzas are queued for the bridge; after timing.detach_timeout they are returned to their senders as errors",
             bridge.queue.stanzas
         ))
         .mended_by(format!(
-            "start {name} and check its log; to find the step that fails, run on its machine: xmpp doctor \
-             --domain {} --bridge {name} --secret-file FILE --trust FILE",
+            "start {name} and check its log; to find the step that fails, run `xmpp doctor --domain {} \
+             --bridge {name} --secret-file FILE --trust FILE` on the bridge's machine",
             bridge.jid.strip_prefix(name).map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
         ));
     finding.since = Some(since);
@@ -168,8 +170,8 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                 queue.stanzas, room.stanzas, queue.bytes, room.bytes
             ))
             .mended_by(format!(
-                "check whether {name} is slow or disconnected; to enlarge its queue: xmpp callbridge set \
-                 {name}, up to the cluster's limits.session_queue_stanzas"
+                "check whether {name} is slow or disconnected; to enlarge its queue, raise the limits with `xmpp \
+                 callbridge set {name}` (the maximum is the cluster's limits.session_queue_stanzas)"
             )),
     )
 }

@@ -20,14 +20,14 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             format!("the disk of {node}"),
             "a store on this disk stops writing when only the reserved space is left, and the node exits if \
              it cannot write",
-            format!("free space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
+            format!("free up space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
         ),
         Resource::StoreDisk => (
             Code::StoreDiskNearlyFull,
             format!("node {node}"),
             format!("the store disk of {node}"),
             "the store stops writing when only the reserved space is left",
-            format!("free space on the disk of store.dir, or enlarge it; {SMALLER_STORE}"),
+            format!("free up space on the disk of store.dir, or enlarge it; {SMALLER_STORE}"),
         ),
         Resource::Budget => (
             Code::BudgetNearlyFull,
@@ -40,14 +40,14 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             Code::StateNearlyFull,
             "limit state_bytes".to_owned(),
             "the memory for queued stanzas".to_owned(),
-            "at the limit, all stanzas bounce",
+            "at the limit, all stanzas are returned as errors",
             format!("reconnect the bridges that have queued stanzas in `xmpp status`; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Offline => (
             Code::OfflineNearlyFull,
             "limit state_bytes".to_owned(),
             "offline storage, which is half of state_bytes,".to_owned(),
-            "at the limit, messages for offline users bounce",
+            "at the limit, messages for offline users are returned as errors",
             format!("{TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Users => (
@@ -62,7 +62,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             "module upload".to_owned(),
             "the total upload quota".to_owned(),
             "at the limit, uploads are rejected",
-            format!("{TOP_USERS}; if the disks or the S3 bucket have enough space: xmpp chat enable --total-bytes SIZE"),
+            format!("{TOP_USERS}; if the disks or the S3 bucket have enough space, run `xmpp chat enable --total-bytes SIZE`"),
         ),
         Resource::Backups => (
             Code::BackupVolumeNearlyFull,
@@ -85,7 +85,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
 }
 
 const TOP_USERS: &str = "`xmpp abuse top` shows the heaviest users";
-const IF_MEMORY: &str = "if the nodes have enough memory: xmpp cluster limits";
+const IF_MEMORY: &str = "if the nodes have enough memory, run: xmpp cluster limits";
 const SMALLER_STORE: &str =
     "to shrink a store, see \"All disks are full\" in docs/how-to/capacity.md";
 

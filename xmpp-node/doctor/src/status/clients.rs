@@ -63,7 +63,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
              from Jitsi's .env, and spec.jitsi reads it from a Secret"
         }
         Cause::TooManyFailures => {
-            "find the client at that address that uses a wrong password; if the address belongs to a proxy, \
+            "find out which client at that address uses a wrong password; if the address belongs to a proxy, \
              add it to clients.trusted_proxies"
         }
         Cause::Other => "check the node's log for details",

@@ -78,7 +78,7 @@ fn without_offer(domain: &DomainStatus) -> Option<Finding> {
          their clients send the user's address in the stream header");
         Finding::new(Code::MechanismMissing, Severity::Warning, format!("domain {name}"), what)
             .all_seen(without_offer.clone())
-            .mended_by("set the password of each affected user again (it may be the same): xmpp user password <name>")
+            .mended_by("set the password of each affected user again with `xmpp user password <name>` (the same password can be reused)")
     })
 }
 

@@ -21,9 +21,9 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         let what = format!("the disk of {name} is stalled, so {name} is treated as unavailable");
         let finding = Finding::new(Code::DiskHangs, Severity::Fault, format!("node {name}"), what);
         finding.seen(pending.to_string()).mended_by(format!(
-            "keep all other members running; repair the disk or volume of node.dir on {name} (check \
-             `dmesg`), and the node resumes automatically; if the disk is permanently lost: xmpp cluster \
-             remove {name}"
+            "keep all other members running; repair the disk or volume of node.dir on {name} (check `dmesg`), \
+             and the node resumes automatically; if the disk is permanently lost, run `xmpp cluster remove \
+             {name}`"
         ))
     })
 }

@@ -10,7 +10,7 @@ use crate::finding::{Finding, Severity};
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let finding = |name: &str| {
         let what = format!(
-            "the state of {name} differs from that of other members, and it may hold the only copy of accepted stanzas"
+            "the state of {name} differs from that of other members, and this member may hold the only copy of accepted stanzas"
         );
         Finding::new(
             Code::StateDiffers,
@@ -34,14 +34,14 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let name = &status.name;
     let fix = match divergence.decided {
         true => format!(
-            "{}\nif no member is serving, choose the state to keep, and run on the member that has it: xmpp \
-             cluster recover --discard",
+            "{}\nif no member is serving, choose the state to keep, and run `xmpp cluster recover --discard` \
+             on the member with that state",
             removal(name)
         ),
         false => format!(
             "on {name}: {RESCUE}\nstart the members that are down, so that a majority can determine the \
-             correct state\nif that fails, choose the state to keep, and run on the member that has it: xmpp \
-             cluster recover --discard"
+             correct state\nif that fails, choose the state to keep, and run `xmpp cluster recover --discard` \
+             on the member with that state"
         ),
     };
     let found = finding(name).seen(divergence.to_string());

@@ -39,8 +39,7 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
             what,
         )
         .mended_by(format!(
-            "install a certificate for the domain: xmpp domain set {name} --certificate-file <file> \
-             --key-file <file>"
+            "install a certificate for the domain with `xmpp domain set {name} --certificate-file <file> --key-file <file>`"
         ))
     })
 }
@@ -56,7 +55,7 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         };
         let finding = Finding::new(Code::CertificateExpiry, severity, format!("domain {name}"), what)
             .seen(format!("valid until {}", end.shown()))
-            .mended_by(format!("install a renewed certificate: xmpp domain set {name} --certificate-file <file> --key-file <file>"));
+            .mended_by(format!("install a renewed certificate with `xmpp domain set {name} --certificate-file <file> --key-file <file>`"));
         Some(Finding { since: (left == 0).then_some(end), ..finding })
     })
 }

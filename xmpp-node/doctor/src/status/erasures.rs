@@ -26,8 +26,8 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         )
     });
     let fix = format!(
-        "to keep the data: revert the edit of the manifest, or without the operator: xmpp erasure cancel {0}\n\
-         to erase it now: xmpp erasure now {0}",
+        "to keep the data: revert the edit of the manifest, or run `xmpp erasure cancel {0}` if you do not \
+         use the operator\nto erase the data now, run `xmpp erasure now {0}`",
         first.target
     );
     let finding = Finding::new(

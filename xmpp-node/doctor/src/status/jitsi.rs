@@ -50,7 +50,7 @@ fn ports(status: &NodeStatus) -> Option<Finding> {
         )
         .all_seen(missing)
         .mended_by(format!(
-            "on {name}: xmpp jitsi listen <address of Jitsi's host>, xmpp disable, xmpp enable"
+            "on {name}, run `xmpp jitsi listen <address of Jitsi's host>`, then `xmpp disable` and `xmpp enable`"
         ))
     })
 }

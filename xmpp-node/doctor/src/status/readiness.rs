@@ -28,7 +28,7 @@ fn advice(status: &NodeStatus) -> String {
     let mut healths = status.peers.iter().filter_map(|peer| peer.health.as_ref());
     let fix = match status.role {
         NodeRole::Uninitialized => {
-            "xmpp cluster initialize on the first node, xmpp cluster join <first node> on the others"
+            "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <first node>` on the others"
         }
         _ if status.draining => {
             "wait until the node has stopped or left the cluster, or cancel draining with the admin request `drain`"
@@ -41,14 +41,14 @@ fn advice(status: &NodeStatus) -> String {
             "repair the disk of node.dir (check `dmesg` for the cause); the node then resumes automatically"
         }
         _ if !status.has_quorum() => {
-            "run xmpp cluster status on each node to see which members are unreachable"
+            "run `xmpp cluster status` on each node to see which members are unreachable"
         }
         _ if status.too_far().next().is_some() => {
             "raise timing.quorum_grace; see the finding `round_trip_too_long`"
         }
         _ if why == reason::NO_COMMIT || healths.any(|it| it.hanging().is_some()) => {
-            "repair the disks of the other members, and start any members that are down; xmpp cluster status \
-             lists the affected members"
+            "repair the disks of the other members, and start any members that are down; run `xmpp cluster \
+             status` to list the affected members"
         }
         // With a quorum, only the link to the leader matters, and a node without that link may not know who leads.
         _ if away()
@@ -58,7 +58,7 @@ fn advice(status: &NodeStatus) -> String {
             return fixes.join("\n");
         }
         _ if why == reason::NO_PROGRESS => {
-            "check the leader's log and load; to move leadership to another member: xmpp cluster transfer-leader"
+            "check the leader's log and load; to move leadership to another member, run `xmpp cluster transfer-leader`"
         }
         _ if why == reason::NO_CONTACT || why == reason::NOT_REACHED => {
             let (host, port) = (status.address.host(), status.address.port());
@@ -91,7 +91,7 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             finding
                 .seen(format!("{name} reports: {}", health.ready.reason))
                 .mended_by(format!(
-                    "keep all other members running; run xmpp doctor on {name} for instructions"
+                    "keep all other members running; run `xmpp doctor` on {name} for instructions"
                 )),
         )
     })

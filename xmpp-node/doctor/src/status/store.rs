@@ -28,25 +28,25 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         }
         (StoreState::Gap, StoreBackend::Postgresql) => {
             "if a restore is running, wait for it; otherwise start the database server that has the newest \
-             copy, or switch to it: xmpp store move postgresql; only if no copy has the records, accept \
-             their loss: xmpp store accept-gap"
+             copy, or switch to that server with `xmpp store move postgresql`; only if no copy has the records, \
+             accept their loss with `xmpp store accept-gap`"
                 .to_owned()
         }
         (StoreState::Gap, StoreBackend::Sqlite) => {
             "start the members that are down; only if none of them can be started, copy any store/damaged \
-             directory to a safe place, and accept the loss of the records: xmpp store accept-gap"
+             directory to a safe place, and accept the loss of the records with `xmpp store accept-gap`"
                 .to_owned()
         }
         (_, StoreBackend::Postgresql) => {
-            "repair the PostgreSQL server or the network connection; the store then resumes automatically. \
-             If the server is lost, restore its backup on a new server, and switch to it: xmpp store move \
-             postgresql"
+            "repair the PostgreSQL server or the network connection; the store then resumes automatically. If \
+             the server is lost, restore its backup on a new server, and switch to that server with `xmpp store \
+             move postgresql`"
                 .to_owned()
         }
         (StoreState::Full, _) => format!(
             "enlarge the disk of {name}, or set store.dir to another disk; the store then resumes \
-             automatically. To free space by erasing data, see xmpp erasure list and the retention settings \
-             of xmpp chat"
+             automatically. To free space by erasing data, see `xmpp erasure list` and the retention settings \
+             of `xmpp chat`"
         ),
         (StoreState::Failed, _) => format!(
             "fix the reported error; {name} retries automatically, and replaces a damaged file if another \
@@ -96,8 +96,8 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
         "repair the stores (run `xmpp store show` on each member); to gain time, if the nodes have enough \
-         memory: xmpp cluster limits --budget store=SIZE; to deliver messages without archiving them: xmpp \
-         chat enable --without archive",
+         memory, run `xmpp cluster limits --budget store=SIZE`; to deliver messages without archiving them, \
+         run `xmpp chat enable --without archive`",
     ))
 }
 

@@ -112,7 +112,7 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ),
         Some("AccessDenied" | "AllAccessDisabled") => (
             format!("these credentials have no permission to {verb} bucket {bucket}"),
-            &format!("unless the S3 error shows another cause, allow {right}"),
+            &format!("unless the S3 error shows another cause, grant the credentials {right}"),
         ),
         Some("NoSuchBucket") => (
             format!("there is no bucket {bucket}"),

@@ -62,7 +62,7 @@ pub(super) fn choose(
     }
     Err(Failure::refused(
         "there are no credentials for the bucket",
-        "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN; for the role of this \
-         machine, use --instance-credentials",
+        "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN; \
+         to use the IAM role of this machine, add --instance-credentials",
     ))
 }

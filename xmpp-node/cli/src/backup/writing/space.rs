@@ -128,7 +128,9 @@ impl Folder<'_> {
             );
         }
         let fix = match own.len() {
-            0 | 1 => "enlarge the volume, or free space there: it must hold two backups".to_owned(),
+            0 | 1 => {
+                "enlarge the volume, or free up space: the volume must hold two backups".to_owned()
+            }
             fitting => format!(
                 "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes) to {fitting} or less"
             ),

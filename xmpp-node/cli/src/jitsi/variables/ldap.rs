@@ -57,7 +57,7 @@ fn tls(env: &mut Reader<'_>, urls: &[String]) -> LdapTls {
         return LdapTls::Off;
     }
     if !env.is_set("LDAP_TLS_CHECK_PEER") {
-        env.doubt("LDAP_TLS_CHECK_PEER", "is not set. Unlike Jitsi's image, the nodes verify the certificate by default; set it to 0 to disable verification");
+        env.doubt("LDAP_TLS_CHECK_PEER", "is not set. Unlike Jitsi's image, the nodes verify the certificate by default; set this variable to 0 to disable verification");
     }
     if env.switch("LDAP_TLS_CHECK_PEER", true) {
         LdapTls::Verified

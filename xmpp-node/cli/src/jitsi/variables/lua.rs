@@ -104,7 +104,7 @@ fn option(
     else {
         return env.refuse(
             name,
-            &format!("has Lua that is not of the form name = value; {REMOVE}"),
+            &format!("has Lua code that is not of the form name = value; {REMOVE}"),
         );
     };
     let value = value.trim_end_matches(';').trim();
@@ -166,7 +166,7 @@ pub(super) fn unescaped(text: &str, quote: char) -> Option<String> {
 }
 
 const CONFERENCES: &str = "XMPP_MUC_MODULES";
-const REMOVE: &str = "it may control access, so remove it only if you do not need it";
+const REMOVE: &str = "this setting may control access, so remove it only if you do not need it";
 /// Modules whose work this server always does, or does by another variable.
 const BUILT_IN: &str = "persistent_lobby presence_identity muc_hide_all muc_meeting_id muc_password_whitelist jitsi_permissions \
     jitsi_session features_identity conference_duration external_services smacks bosh websocket ping";

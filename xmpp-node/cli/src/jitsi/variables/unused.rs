@@ -10,7 +10,7 @@ pub(super) fn refuse_missing_features(env: &mut Reader<'_>) {
             env.refuse(
                 name,
                 &format!(
-                    "this server has no {feature}; set it to 0 if you do not need the feature"
+                    "this server has no {feature}; set this variable to 0 if you do not need the feature"
                 ),
             );
         }
