@@ -180,7 +180,7 @@ async def test_nothing_changes_until_the_source_is_whole_and_the_cluster_ready(h
                 assert command not in advised
                 advised.append(command)
                 node.xmpp(*command.split()[1:])
-        assert [it.split()[1] for it in advised] == ["room", "chat", "cluster"] and "`users = 5`" in steps[0]["fix"]
+        assert [it.split()[1] for it in advised] == ["room", "chat", "cluster"] and "clients.users to 5 " in steps[0]["fix"]
         code, report = data(node, "import", "--force", "--domain", DOMAIN, dump, more)
         assert code == 1 and any("clients.users" in it and note["examples"] == [DAN] for it, note in report["left_out"].items()), report
         assert not any("budget" in it for it in report["left_out"]), "the advice was enough"
