@@ -198,7 +198,7 @@ fn error_policy(
     let key = ObjectRef::from_obj(&*resource);
     context.reconciler.metrics.passed("failed");
     if error.is_race() {
-        debug!(cluster = %key, %error, "to be looked at again");
+        debug!(cluster = %key, %error, "reconciliation is requeued");
         return Action::requeue(spread(CHANGING));
     }
     warn!(cluster = %key, %error, "a pass failed");

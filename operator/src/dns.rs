@@ -145,7 +145,8 @@ pub fn compare(
     }
     if targets.is_empty() {
         let message = format!(
-            "{owner} has no SRV record, according to the cluster's name servers: add to the zone of {}: {}",
+            "{owner} has no SRV record, according to the cluster's name servers: add these \
+             records to the zone of {}: {}",
             cluster.spec.domain,
             lines.join("; ")
         );
@@ -167,7 +168,8 @@ pub fn compare(
         .collect();
     if !missing.is_empty() {
         let message = format!(
-            "the SRV records of {owner} do not point to {}: the zone of {} should have: {}",
+            "the SRV records of {owner} do not point to {}: the zone of {} should have these \
+             records: {}",
             missing.join(", "),
             cluster.spec.domain,
             lines.join("; ")
@@ -179,7 +181,8 @@ pub fn compare(
         .find(|target| !outside.iter().any(|member| leads(target, member)));
     if let Some(stale) = stale {
         let message = format!(
-            "an SRV record of {owner} points to {} port {}, which is not a member: remove it from the zone of {}",
+            "an SRV record of {owner} points to {} port {}, which is not a member: remove the \
+             record from the zone of {}",
             stale.host, stale.port, cluster.spec.domain
         );
         return finding(Some(false), "SrvStale", message);

@@ -111,8 +111,9 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
     let count = usize::try_from(pending.count).unwrap_or(usize::MAX);
     let first = pending.next.first().map(|it| it.target.to_string());
     format!(
-        "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the first item \
-         now: kubectl exec -it -n {} {} -- xmpp erasure now {}; `xmpp erasure list` shows all items",
+        "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the \
+         first item now, run `kubectl exec -it -n {} {} -- xmpp erasure now {}`; `xmpp erasure \
+         list` shows all items",
         some_of(each, count),
         names.namespace,
         names.pod(0),

@@ -75,11 +75,14 @@ impl Election {
                     };
                     match self.write(found, since.elapsed()).await {
                         Ok(true) => {
-                            info!(lease = self.name, "this replica acts from now on");
+                            info!(
+                                lease = self.name,
+                                "this replica acquired the Lease and is now active"
+                            );
                             return;
                         }
                         Ok(false) => {}
-                        Err(error) => warn!(%error, "the Lease was not taken"),
+                        Err(error) => warn!(%error, "cannot acquire the Lease"),
                     }
                 }
                 Err(error) => warn!(%error, "the Lease cannot be read"),
@@ -130,7 +133,7 @@ impl Election {
                 .api
                 .replace(&self.name, &PostParams::default(), &lease)
                 .await;
-            info!(ok = released.is_ok(), "the Lease is given up");
+            info!(ok = released.is_ok(), "released the Lease");
         }
     }
 

@@ -160,7 +160,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     };
     let turns = Turns::default();
     let dns = Dns::of_system().unwrap_or_else(|error| {
-        tracing::warn!(%error, "DNS cannot be asked");
+        tracing::warn!(%error, "cannot query DNS");
         Dns::default()
     });
     let controllers = spaces.iter().map(|namespace| {
@@ -190,11 +190,11 @@ async fn wait_for_server(client: &Client, metrics: &Metrics, stop: &Cancellation
     while !stop.is_cancelled() {
         match client.apiserver_version().await {
             Ok(version) => {
-                info!(version = version.git_version, "the API server answers");
+                info!(version = version.git_version, "the API server is reachable");
                 metrics.reached();
                 return;
             }
-            Err(error) => tracing::warn!(%error, "the API server does not answer"),
+            Err(error) => tracing::warn!(%error, "the API server is unreachable"),
         }
         tokio::time::sleep(std::time::Duration::from_secs(2)).await;
     }

@@ -175,9 +175,10 @@ impl Observed {
         let (names, wanted) = (&cluster.names, &cluster.spec.domain);
         (started && domain != wanted).then(|| {
             format!(
-                "spec.domain is {wanted}, but the volumes of {} hold cluster {id} of the domain {domain}: \
-                 create the XmppCluster with that domain, or under another name; if the old data is no \
-                 longer needed, delete it with `kubectl delete pvc,configmap -n {} -l {}`",
+                "spec.domain is {wanted}, but the volumes of {} hold cluster {id} of the domain \
+                 {domain}: create the XmppCluster with that domain, or under another name; if \
+                 the old data is no longer needed, delete the data by running `kubectl delete \
+                 pvc,configmap -n {} -l {}`",
                 names.cluster,
                 names.namespace,
                 names.selector_text()

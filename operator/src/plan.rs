@@ -265,7 +265,7 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
         .map(|pod| format!("{} {}", pod.name, trouble(pod)))
         .collect();
     if silent.is_empty() {
-        wait(Waiting::Quorum, "no leader at the moment")
+        wait(Waiting::Quorum, "the cluster has no leader at the moment")
     } else {
         wait(Waiting::Quorum, format!("no leader: {}", silent.join("; ")))
     }

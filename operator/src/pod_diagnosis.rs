@@ -112,8 +112,8 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     let name = claim.name();
     if phase == Some("Lost") {
         let message = format!(
-            "the volume of claim {name} no longer exists: restore it, or delete the claim and the pod so \
-             that the member rejoins with an empty volume"
+            "the volume of claim {name} no longer exists: restore the volume, or delete the \
+             claim and the pod so that the member rejoins with an empty volume"
         );
         return Some(diagnosis("VolumeLost", message));
     }
@@ -208,20 +208,23 @@ fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
     if ended.reason.as_deref() == Some("OOMKilled") {
         return diagnosis(
             "OOMKilled",
-            "it used more memory than spec.resources.limits.memory: raise that limit, or lower spec.limits".to_owned(),
+            "the container used more memory than spec.resources.limits.memory: raise that limit, \
+             or lower spec.limits"
+                .to_owned(),
         );
     }
     let output = ended.message.as_deref().unwrap_or_default();
     let message = if output.trim().is_empty() {
         format!(
-            "it terminated with exit code {} and no message: see `kubectl logs --previous`",
+            "the container terminated with exit code {} and no message: see `kubectl logs \
+             --previous`",
             ended.exit_code
         )
     } else {
         // The last line names the cause. Times in the lines before it would make each crash look like a new one.
         let last = output.trim().lines().next_back().unwrap_or_default();
         format!(
-            "it terminated with exit code {}: {}",
+            "the container terminated with exit code {}: {}",
             ended.exit_code,
             short(last)
         )

@@ -55,8 +55,8 @@ pub fn of_bridge(
         RefusalReason::WrongSecret => (
             "BridgeWrongSecret",
             format!(
-                "rejected since {since}, from {from}: the bridge presents {}: configure it with the value in \
-                 Secret {secret}, key {key}",
+                "rejected since {since}, from {from}: the bridge presents {}: configure the \
+                 bridge with the value in Secret {secret}, key {key}",
                 refusal.secret_of.as_ref().map_or_else(
                     || "a wrong secret".to_owned(),
                     |other| format!("the secret of bridge {other}"),
@@ -114,16 +114,19 @@ pub fn unknown_bridges(
             .iter()
             .any(|bridge| bridge.name == name)
     };
-    let told = names.into_iter().filter(|name| !wanted(name)).filter_map(|name| {
-        let of_name = all().filter(|stranger| stranger.name == name);
-        let refusal = last(of_name.map(|stranger| &stranger.refusal), now)?;
-        let message = format!(
-            "bridge {name} is rejected, from {}: spec.bridges has no bridge of that name: add it, or correct \
-             the name in the bridge's settings",
-            refusal.from
-        );
-        Some((name.to_owned(), message))
-    });
+    let told = names
+        .into_iter()
+        .filter(|name| !wanted(name))
+        .filter_map(|name| {
+            let of_name = all().filter(|stranger| stranger.name == name);
+            let refusal = last(of_name.map(|stranger| &stranger.refusal), now)?;
+            let message = format!(
+                "bridge {name} is rejected, from {}: spec.bridges has no bridge of that name: add \
+             the bridge, or correct the name in the bridge's settings",
+                refusal.from
+            );
+            Some((name.to_owned(), message))
+        });
     told.collect()
 }
 

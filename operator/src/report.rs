@@ -265,7 +265,7 @@ fn why_not_ready(pod: Option<&Pod>) -> Option<String> {
         Some(node) if node.ready.ok => None,
         Some(node) => Some(node.ready.reason.clone()),
         // The exact error differs between attempts, and would change the status each time.
-        None => Some("it does not answer".to_owned()),
+        None => Some("the member does not answer".to_owned()),
     }
 }
 

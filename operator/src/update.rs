@@ -171,7 +171,8 @@ impl Running<'_> {
         let most = Release::of_image(image)?.most_level()?;
         let level = self.level.filter(|level| *level > most)?;
         Some(format!(
-            "whose release supports at most level {most}, but the cluster is at level {level}"
+            "whose release supports at most feature level {most}, but the cluster is at level \
+             {level}"
         ))
     }
 

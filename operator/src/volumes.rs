@@ -84,7 +84,8 @@ impl<'a> Wanted<'a> {
         // A provisioner may give more than was requested.
         (self.is_explicit && quantity(size) < quantity(asked)).then(|| {
             let message = format!(
-                "claim {name} has {has}, though {field}.size is {size}: volumes cannot shrink, so set it to {asked}"
+                "claim {name} has {has}, though {field}.size is {size}: volumes cannot shrink, \
+                 so set the size to {asked}"
             );
             ("VolumeLarger", message)
         })

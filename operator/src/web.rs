@@ -61,7 +61,7 @@ impl Wanted {
                     let (reason, fix) = match other {
                         Some(_) => (
                             "TooManyAccounts",
-                            format!("has more than {MAX_ACCOUNTS} keys: remove some"),
+                            format!("has more than {MAX_ACCOUNTS} keys: remove some accounts"),
                         ),
                         None => (
                             "SecretMissing",

@@ -172,7 +172,7 @@ impl Store {
 
     fn note_damage(&self, error: &Error) {
         if self.lock().damage.replace(error.to_string()).is_none() {
-            tracing::error!(%error, "the store will be replaced as soon as another member has a complete one");
+            tracing::error!(%error, "the store will be replaced as soon as another member has a complete store");
         }
     }
 

@@ -88,7 +88,7 @@ impl Access {
             .publish(&event, &resource.object_ref(&()))
             .await
         {
-            tracing::info!(reason = event.reason, %error, "an event was not written");
+            tracing::info!(reason = event.reason, %error, "cannot write a Kubernetes event");
         }
     }
 }

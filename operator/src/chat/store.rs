@@ -55,8 +55,9 @@ pub fn store_trouble(names: &Names, view: &View) -> Option<(&'static str, String
     });
     lasting.or_else(|| {
         view.leader()?.filling_journal()?;
-        let message = "writes to the store are falling behind, and the journal of pending writes is half full; when it is \
-         full, new writes are rejected: run `kubectl xmpp doctor`";
+        let message = "writes to the store are falling behind, and the journal of pending writes \
+             is half full; when the journal is full, new writes are rejected: run `kubectl xmpp \
+             doctor`";
         Some(("JournalFills", message.to_owned()))
     })
 }

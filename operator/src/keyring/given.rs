@@ -133,7 +133,8 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
     }
     if now < facts.not_before {
         let what = format!(
-            "tls.crt is not valid before {}: issue one that is valid now, or check the clocks",
+            "tls.crt is not valid before {}: issue a certificate that is valid now, or check the \
+             clocks",
             facts.not_before
         );
         return Some(("CertificateNotYetValid", what));
@@ -144,7 +145,8 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
             false => facts.names.join(", "),
         };
         let what = format!(
-            "tls.crt is for {names} and not for {domain}: issue one with the DNS name {domain}"
+            "tls.crt is for {names} and not for {domain}: issue a certificate with the DNS name \
+             {domain}"
         );
         return Some(("CertificateWrongName", what));
     }

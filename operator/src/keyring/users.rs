@@ -144,8 +144,9 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
     });
     read.ok_or_else(|| {
         format!(
-            "Secret {name}: cannot be read: delete it so that the operator recreates it; users that the \
-             operator created earlier will then no longer be removed automatically"
+            "Secret {name}: cannot be read: delete the Secret so that the operator recreates it; \
+             users that the operator created earlier will then no longer be removed \
+             automatically"
         )
     })
 }

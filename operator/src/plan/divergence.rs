@@ -49,7 +49,8 @@ fn advice(names: &Names, view: &View, pod: &str) -> String {
         None => "raise spec.replicas until the member has a pod, ",
     };
     format!(
-        "the state of {pod} differs from that of other members, and it may hold the only copy of accepted stanzas: {absent}save \
-         them with `(umask 077; kubectl exec {pod} -n {namespace} -- xmpp rescue - > {pod}.jsonl)`, then {then}"
+        "the state of {pod} differs from that of other members, and it may hold the only copy of \
+         accepted stanzas: {absent}save the stanzas with `(umask 077; kubectl exec {pod} -n \
+         {namespace} -- xmpp rescue - > {pod}.jsonl)`, then {then}"
     )
 }

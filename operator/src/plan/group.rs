@@ -97,7 +97,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
         if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
             let why = format!(
-                "scaling down depends on {}, but its claim was deleted",
+                "scaling down depends on {}, but its PersistentVolumeClaim was deleted",
                 pod.name
             );
             return Some(wait(Waiting::Members, why));

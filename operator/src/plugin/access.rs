@@ -141,7 +141,8 @@ impl Access {
             (Some(only), 1) => Ok(only),
             (None, _) => Err(Failure::refused(
                 format!("there is no XmppCluster in namespace {}", self.namespace),
-                "`kubectl get xmc --all-namespaces` lists all clusters; -n selects a namespace",
+                "run `kubectl get xmc --all-namespaces` to list all clusters, and use -n to \
+                 select a namespace",
             )),
             (Some(_), _) => Err(Failure::usage(
                 format!(
@@ -272,11 +273,14 @@ impl Access {
         serde_json::from_str(&output.stdout).map_err(|_| {
             let err = output.stderr.trim();
             let why = match err.is_empty() {
-                true => "the answer cannot be parsed",
+                true => "the response cannot be parsed",
                 false => err,
             };
             let message = format!("pod {pod}: xmpp {}: {why}", arguments.join(" "));
-            Failure::refused(message, "use the same version of the plugin as the members")
+            Failure::refused(
+                message,
+                "use a plugin version that matches the members' version",
+            )
         })
     }
 

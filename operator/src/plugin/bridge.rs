@@ -62,7 +62,7 @@ impl BridgeCommand {
                 let message = format!("{at}: has no key {}", place.key);
                 Failure::refused(
                     message,
-                    "`kubectl xmpp status` shows what the operator is waiting for",
+                    "run `kubectl xmpp status` to see what the operator is waiting for",
                 )
             })?;
             let text = String::from_utf8(value.0.clone());
@@ -123,7 +123,8 @@ fn render(place: &Place) -> String {
     }
     if !place.whole {
         return text
-            + "You manage this Secret. It contains only the secret, so configure the bridge's name and domain separately.\n";
+            + "You manage this Secret. It contains only the bridge's shared secret, so configure \
+                 the bridge's name and domain separately.\n";
     }
     text += "Mount the Secret in a pod of the same namespace, and run `callbridge --binding /bindings/xmpp`:\n";
     text += "  volumeMounts:\n  - {name: binding, mountPath: /bindings/xmpp, readOnly: true}\n";

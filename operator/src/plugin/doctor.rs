@@ -135,7 +135,8 @@ const FIXES: [(&str, &str, Severity, &str); 16] = [
         "BridgesReady",
         "False",
         Severity::Fault,
-        "fix the bridge or its Secret; to find the Secret, run kubectl xmpp bridge secret NAME <bridge>",
+        "fix the bridge or its Secret; to find the Secret, run `kubectl xmpp bridge secret NAME \
+         <bridge>`",
     ),
     (
         "UsersReady",
@@ -177,7 +178,8 @@ const FIXES: [(&str, &str, Severity, &str); 16] = [
         "DnsPublished",
         "False",
         Severity::Warning,
-        "add the records in status.dns.zone to your DNS zone: kubectl get xmc NAME -o jsonpath='{.status.dns.zone}'",
+        "add the records in status.dns.zone to your DNS zone; to list them, run `kubectl get xmc \
+         NAME -o jsonpath='{.status.dns.zone}'`",
     ),
     (
         "Reconciled",

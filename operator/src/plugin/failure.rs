@@ -78,7 +78,8 @@ impl Failure {
             Some(404) => Self::new(
                 Kind::Failed,
                 format!("{what}: it does not exist: {said}"),
-                "kubectl get xmc --all-namespaces lists all clusters; -n selects a namespace",
+                "run `kubectl get xmc --all-namespaces` to list all clusters, and use -n to \
+                 select a namespace",
             ),
             Some(_) => Self::new(Kind::Failed, format!("{what}: {said}"), ""),
             None => Self::unreachable(

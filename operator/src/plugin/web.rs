@@ -40,8 +40,12 @@ impl WebCommand {
         let resource = access.cluster(self.name.as_deref()).await?;
         let port = resource.spec.web_port().ok_or_else(|| {
             Failure::refused(
-                format!("the web pages of XmppCluster {} are disabled", resource.name_any()),
-                "create a Secret with one password for each account, and set spec.web.adminsFrom.secretRef.name to its name",
+                format!(
+                    "the web pages of XmppCluster {} are disabled",
+                    resource.name_any()
+                ),
+                "create a Secret with one password for each account, and set \
+                 spec.web.adminsFrom.secretRef.name to the Secret's name",
             )
         })?;
         let mut conditions = resource.status.iter().flat_map(|it| &it.conditions);

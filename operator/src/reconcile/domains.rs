@@ -268,7 +268,10 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)>
     members.iter().find_map(|node| {
         let status = node.domains.iter().find(|it| it.name == domain.name)?;
         let (at, fault) = (wanted.thing.field(), status.keys_fault.as_ref()?);
-        let message = format!("{at}.tokens: {} cannot get the keys: {fault}", node.name);
+        let message = format!(
+            "{at}.tokens: {} cannot fetch the token verification keys: {fault}",
+            node.name
+        );
         Some((wanted.thing.kind, ("KeysUnavailable", message)))
     })
 }

@@ -16,7 +16,7 @@ pub enum ReconcileError {
     #[error(transparent)]
     Key(#[from] KeyError),
     /// A member did not fulfil a request.
-    #[error("{request} of {pod}: {error}")]
+    #[error("request {request} to {pod} failed: {error}")]
     Member {
         /// Name of the request.
         request: &'static str,

@@ -65,7 +65,7 @@ impl Reconciler {
         let before = resource.status.as_ref();
         let status = report::failed(cluster, reason, &text, before, Timestamp::now());
         if let Err(error) = self.write_status(resource, cluster, &status).await {
-            warn!(%error, "the status was not written");
+            warn!(%error, "cannot update the XmppCluster status");
         }
         let event = NewEvent {
             warning: true,

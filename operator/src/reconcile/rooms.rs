@@ -136,7 +136,7 @@ impl Reconciler {
         };
         if let Some(other) = holder(spec, asked, leader) {
             let message = format!(
-                "spec.rooms.domain: {} is {other}: choose another one",
+                "spec.rooms.domain: {} is {other}: choose another domain",
                 asked.domain_in(spec)
             );
             return Ok(result(Some(false), "Refused", message));
@@ -205,7 +205,7 @@ fn told(holds: Option<bool>, reason: &str, message: String) -> Told {
 
 fn waiting(level: u16, blocked: &[&str]) -> String {
     let why = match blocked {
-        [] => "the level is raised automatically; see `xmpp cluster level`".to_owned(),
+        [] => "the feature level is raised automatically; see `xmpp cluster level`".to_owned(),
         some => some.join("; "),
     };
     format!("chat rooms require cluster level {LEVEL}, but the cluster is at level {level}: {why}")

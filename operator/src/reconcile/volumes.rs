@@ -200,7 +200,8 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
         "a single member cannot be replaced, so set spec.replicas to 3 first".to_owned()
     } else {
         format!(
-            "to replace them one at a time, run `kubectl annotate pod {pods} -n {} {REPLACE}=volume`",
+            "to replace the volumes one at a time, run `kubectl annotate pod {pods} -n {} \
+             {REPLACE}=volume`",
             names.namespace
         )
     };

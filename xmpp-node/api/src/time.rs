@@ -182,8 +182,11 @@ pub enum TimeError {
 impl fmt::Display for TimeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Duration => "not a duration: write a whole number and a unit, as \"150ms\", \"30s\", \"5m\" or \"1h\"",
-            Self::Timestamp => "not a timestamp: write it as \"2020-01-01T00:07:58Z\"",
+            Self::Duration => {
+                "not a duration: write a whole number and a unit, such as \
+                 \"150ms\", \"30s\", \"5m\" or \"1h\""
+            }
+            Self::Timestamp => "not a timestamp: use the format \"2020-01-01T00:07:58Z\"",
         })
     }
 }

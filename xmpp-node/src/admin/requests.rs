@@ -254,7 +254,8 @@ impl Node {
                 }
                 let reloaded = self.settings.changed_keys().map_err(|error| {
                     let text = format!(
-                        "certificates are up to date, but the node would fail to restart: {error}"
+                        "the certificates are up to date, but the node would fail to restart: \
+                         {error}"
                     );
                     AdminError::new(ErrorCode::Invalid, text)
                         .with_fix("fix the configuration file; the previous settings remain in use")

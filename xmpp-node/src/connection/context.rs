@@ -183,7 +183,8 @@ impl StreamContext {
     /// The same for a connection that has not logged in, and whose place another one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
-        let detail = "the limit limits.unauthenticated or limits.connections is reached; closed to admit a connection from another address";
+        let detail = "the limit limits.unauthenticated or limits.connections is reached; this \
+             connection was closed to make room for a connection from another address";
         self.refuse(ClientRefusalCause::Limit, from, detail);
     }
 

@@ -182,7 +182,7 @@ impl Node {
         }
         match rescue::keep(&self.settings.dir, self.consensus.local.id) {
             Err(error) if differs => anyhow::bail!(
-                "this node was removed, but keeps its data because it cannot save stanzas that may have no other copy: {error}; fix the error and restart the node"
+                "this node was removed from the cluster, but keeps its data because saving its queued stanzas failed, and they may have no other copy: {error}; fix the error and restart the node"
             ),
             Err(error) => warn!(%error, "cannot save the stanzas queued on this node"),
             Ok(_) => {}
@@ -336,7 +336,7 @@ impl Node {
                 key,
                 file,
                 cluster,
-                "this limit in the configuration file has no effect, because the cluster has another value; change it with `xmpp cluster limits`"
+                "this limit in the configuration file has no effect, because the cluster has another value; run `xmpp cluster limits` to change the cluster's value"
             );
         }
     }

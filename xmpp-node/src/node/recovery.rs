@@ -235,8 +235,9 @@ impl Node {
         }
         if self.streams.contact.is_open() {
             let text = "the cluster has a leader and a majority, so it needs no recovery";
-            return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("to remove a permanently lost member, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`"));
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+                "to remove a permanently lost member, run `xmpp rescue <file>` on that member's data directory, then run `xmpp cluster remove <name>`",
+            ));
         }
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;
@@ -277,7 +278,7 @@ impl Node {
                     "the backup is for the domain {}, but this node serves {}",
                     contents.label.domain, settings.domain
                 ),
-                "set this node's domain to match the backup: xmpp domain <domain>",
+                "set this node's domain to match the backup: run `xmpp domain <domain>`",
             );
         }
         if let Some((id, own)) = id.zip(settings.cluster_id.as_deref())

@@ -53,7 +53,7 @@ impl Node {
             }
         };
         if timeout(time_limit, gone).await.is_err() {
-            error!("stopped with open streams or pending commands");
+            error!("the node stopped with open streams or pending commands");
         }
     }
 }

@@ -348,4 +348,5 @@ const REQUESTS: usize = 8;
 const ATTEMPTS: usize = 8;
 /// The longest time from a request to its response. The owner keeps to the time of the session; this holds if it does not answer.
 pub(crate) const LONGEST: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);
-const TOO_OLD: &str = "BOSH needs level 5 of the cluster: upgrade all nodes, then raise the level";
+const TOO_OLD: &str =
+    "BOSH requires cluster feature level 5: upgrade all nodes, then raise the level";

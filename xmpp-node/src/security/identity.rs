@@ -62,7 +62,11 @@ pub enum IdentityError {
     Newer(PathBuf),
     /// The content of a file has changed.
     #[error(
-        "{0} is damaged; {fix}", fix = crate::runtime::managed::replace_member("if a majority of the other members is running, save the stanzas with `xmpp rescue <file>`, delete identity.json, sealing.key, log and snapshots in that directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`")
+        "{0} is damaged; {fix}", fix = crate::runtime::managed::replace_member("if a majority of \
+             the other members is running, save the stanzas with `xmpp rescue <file>`, delete \
+             identity.json, sealing.key, log and snapshots in that directory, and restart the \
+             node; the node rejoins as a new member automatically if `cluster.seeds` is set, \
+             otherwise run `xmpp cluster join`")
     )]
     Damaged(PathBuf),
     /// The system gave no random numbers.

@@ -135,7 +135,11 @@ impl Halted {
             if let Verdict::AppliedBy(member) = &halt.verdict
                 && began.elapsed() > RETRY
             {
-                warn!(member, "another member has applied the step: retrying it");
+                warn!(
+                    member,
+                    "another member has applied the failed log step; this node is \
+                     retrying the step"
+                );
                 return Ok(());
             }
             if written.as_ref() != Some(&halt) {

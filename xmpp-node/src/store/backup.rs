@@ -58,7 +58,8 @@ impl Store {
             let next = runtime.block_on(async { timeout(TIMEOUT, self.next_part(cursor)).await });
             match next.map_err(|_| {
                 io::Error::other(format!(
-                    "there is no leader, or no member can provide the records after number {cursor}"
+                    "cannot read the store's records after record {cursor}: either the cluster \
+                     has no leader or no member can provide them"
                 ))
             })? {
                 Part::Rows(batch) => {

@@ -139,7 +139,8 @@ impl Embedded {
         for other in neighbours.filter(|it| {
             it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target
         }) {
-            warn!(path = %other.path().display(), "store.dir contains the store of another or a previous member; delete that store if the member no longer exists");
+            warn!(path = %other.path().display(), "store.dir contains the store of a different \
+                 member; delete that store if that member no longer exists");
         }
         sync_parent(&self.dir)
     }

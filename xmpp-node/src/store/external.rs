@@ -112,8 +112,8 @@ impl External {
         }
         let key = self.sealing.load_full().ok_or(SealingError::DoesNotOpen);
         let login = key.and_then(|key| Login::open(&key, &self.server.sealed));
-        let login =
-            login.map_err(|error| Error::Failed(format!("the URL of PostgreSQL: {error}")))?;
+        let login = login
+            .map_err(|error| Error::Failed(format!("the PostgreSQL URL is invalid: {error}")))?;
         Ok(Arc::clone(known.insert(
             login.database(&self.cluster, &self.server.epochs)?,
         )))
@@ -145,7 +145,7 @@ impl External {
         let this = Arc::clone(&self);
         let done = blocking(move || work(&*this.database()?)).await;
         done.inspect_err(|error| {
-            debug!(%error, "PostgreSQL cannot be read");
+            debug!(%error, "cannot read from PostgreSQL");
             self.hurry.notify_one();
         })
         .ok()

@@ -140,7 +140,8 @@ impl Feeder<'_> {
         seen.bytes = Some(bytes);
         if let Some(cursor) = seen.ahead {
             return Err(Error::Failed(format!(
-                "PostgreSQL at {} has records up to {cursor}, which is ahead of this cluster: the members are running on old copies of their directories",
+                "PostgreSQL at {} has records up to {cursor}, which is ahead of this cluster: \
+                 the members are running on old copies of their data directories",
                 self.external.server.place
             )));
         }
@@ -213,7 +214,8 @@ impl Feeder<'_> {
         {
             info!(
                 database = self.external.server.place,
-                "the target of the move has a copy of the store, which replaces the current database"
+                "the destination database has a copy of the store and replaces the current \
+                 database"
             );
             let command = Command::SetBackend(self.plan.bytes.clone(), next.encode());
             // If this fails, it is repeated.

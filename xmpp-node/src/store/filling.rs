@@ -94,7 +94,7 @@ impl Writer<'_> {
             StoreState::Filling
         };
         let cause = format!(
-            "no reachable member can provide the records {} to {trimmed}",
+            "no reachable member can provide the store records {} to {trimmed}",
             after + 1
         );
         store.set_obstacle(Some((state, cause)));

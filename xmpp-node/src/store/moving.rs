@@ -151,7 +151,10 @@ impl Store {
             plan.backend.clone().arrived().encode(),
             cursor,
         );
-        debug!(cursor, "the target of the move is complete");
+        debug!(
+            cursor,
+            "the destination database now has a complete copy of the store"
+        );
         // If this fails, the caller tries again.
         let _ = self.consensus.configure(&command.into()).await;
     }

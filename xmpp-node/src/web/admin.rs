@@ -154,7 +154,8 @@ impl Admin {
 
     fn read_only(&self) -> AdminError {
         let fix = format!(
-            "to make it an administrator, run `xmpp web set {} --role admin`, or move it to the Secret of `spec.web.adminsFrom` on Kubernetes",
+            "to give the account the admin role, run `xmpp web set {} --role admin`, or move the \
+             account to the Secret of `spec.web.adminsFrom` on Kubernetes",
             self.visitor.name()
         );
         AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix)

@@ -170,8 +170,9 @@ impl Progress {
             .collect();
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
-                "{}: this change would erase the persistent rooms {}: revert it, or first erase the rooms \
-                 with `xmpp room remove`; until this is fixed, {thing} is not updated",
+                "{}: this change would erase the persistent rooms {}: revert the change, or \
+                 first erase the rooms with `xmpp room remove`; until this is fixed, {thing} is \
+                 not updated",
                 thing.field(),
                 erasure::some_of(lost.iter().cloned(), lost.len())
             );
@@ -209,8 +210,8 @@ fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fau
     }
     let names = &ctx.cluster.names;
     let message = format!(
-        "{what}; add the domain to spec.domains, or erase it with all its users: kubectl exec -it -n {} {} \
-         -- xmpp domain remove {} --users",
+        "{what}; add the domain to spec.domains, or erase the domain and all its users by \
+         running `kubectl exec -it -n {} {} -- xmpp domain remove {} --users`",
         names.namespace,
         names.pod(0),
         thing.name

@@ -70,7 +70,7 @@ fn advice(member: &str, capacity: &Capacity) -> Option<String> {
         // `StoreReady` reports the journal.
         Resource::Journal | Resource::Other => return None,
     };
-    Some(format!("{subject} is filling up, raise {field}"))
+    Some(format!("{subject} is filling up: raise {field}"))
 }
 
 const STATE_BYTES: &str = "spec.config.limits.state_bytes";

@@ -91,7 +91,8 @@ pub(super) fn budgets_fault(change: &LimitChange) -> Option<Fault> {
 }
 
 pub(super) fn grace_fault(seconds: u64) -> Option<Fault> {
-    let rule = (seconds > MAX_GRACE_SECONDS).then_some("must be at most 315360000, ten years");
+    let rule =
+        (seconds > MAX_GRACE_SECONDS).then_some("must be at most 315360000 seconds (ten years)");
     field("grace_seconds", rule)
 }
 
@@ -123,7 +124,7 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
 fn bridge_fault(name: &str) -> Option<&'static str> {
     let dotted = name
         .contains('.')
-        .then_some("must not contain '.': it is the first label of the bridge's address");
+        .then_some("must not contain '.': the name is the first label of the bridge's address");
     international_fault(name)
         .or_else(|| name_fault(name))
         .or(dotted)
@@ -142,7 +143,10 @@ pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
 /// Checks the name as far as possible here; the node also applies the profile for XMPP addresses.
 fn user_fault(name: &str) -> Option<&'static str> {
     let good = (1..=MAX_USER_BYTES).contains(&name.len()) && !name.contains(['@', '/']);
-    (!good).then_some("must have 1 to 1023 bytes, and neither '@' nor '/': it is the part of the address before '@'")
+    (!good).then_some(
+        "must have 1 to 1023 bytes, and neither '@' nor '/': the name is the part \
+         of the address before '@'",
+    )
 }
 
 /// Validates a user or room name, optionally followed by `@` and a domain.

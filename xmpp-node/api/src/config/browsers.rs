@@ -186,7 +186,7 @@ impl Clients {
             faults.extend(reason.map(|reason| ("websocket_origins", reason)));
         }
         if self.websocket_origins.len() > MAX_ORIGINS {
-            let reason = format!("must not be more than {MAX_ORIGINS} origins");
+            let reason = format!("must not list more than {MAX_ORIGINS} origins");
             faults.push(("websocket_origins", reason));
         }
         if let Some(token) = &self.token {

@@ -157,18 +157,18 @@ impl Config {
         let many = self.xmpp.also_at.len() > MAX_ADDRESSES;
         note(
             "xmpp.also_at",
-            many.then_some("must not be more than 16 addresses"),
+            many.then_some("must not list more than 16 addresses"),
         );
         let crowded = self.cluster.seeds.len() > MAX_SEEDS;
         note(
             "cluster.seeds",
-            crowded.then_some("must not be more than 16 addresses"),
+            crowded.then_some("must not list more than 16 addresses"),
         );
         let web = &self.web;
         let alone = web.certificate.is_some() != web.key.is_some();
         note(
             "web.certificate",
-            alone.then_some("must be given together with web.key, or neither"),
+            alone.then_some("must be set together with web.key"),
         );
         let far = web.listen.filter(|address| !address.ip().is_loopback());
         note(
@@ -223,7 +223,7 @@ impl Config {
         let crowded = trust_names.len() > MAX_TRUST_NAMES;
         note(
             "peer.trust_names",
-            crowded.then_some("must not be more than 64 names"),
+            crowded.then_some("must not list more than 64 names"),
         );
         for name in trust_names {
             let reason = domain_fault(name).map(|reason| format!("{name:?} {reason}"));
@@ -233,8 +233,9 @@ impl Config {
         note(
             "admin.listen",
             open.then_some(
-                "must be \"off\" with peer.trust: only certificates to which a CA (peer.ca) gave a role open the admin port; \
-                 the socket (admin.socket) serves as ever",
+                "must be \"off\" with peer.trust: the admin port requires certificates with a \
+                 role, issued by a CA (peer.ca); the admin socket (admin.socket) remains \
+                 available",
             ),
         );
     }
@@ -309,7 +310,8 @@ pub fn served_domain_fault(domain: &str) -> Option<&'static str> {
 #[must_use]
 pub fn international_fault(label: &str) -> Option<&'static str> {
     (!label.is_ascii() || label.starts_with("xn--")).then_some(
-        "must not have an internationalised label (b\u{fc}cher, xn--bcher-kva): such addresses are not served",
+        "must not have an internationalised label (b\u{fc}cher, xn--bcher-kva): such addresses \
+         are not supported",
     )
 }
 

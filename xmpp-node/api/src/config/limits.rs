@@ -193,7 +193,8 @@ impl Limits {
             (
                 "session_window_bytes",
                 self.session_window_bytes >= self.max_stanza_bytes,
-                "must be at least limits.max_stanza_bytes, or a large stanza could not be read",
+                "must be at least limits.max_stanza_bytes, so that the largest stanza can be \
+                 read",
             ),
         ]
     }

@@ -99,7 +99,7 @@ impl Clients {
 
 /// Validates a list of trusted proxies.
 pub(super) fn networks_fault(networks: &[Network]) -> Option<&'static str> {
-    (networks.len() > MAX_NETWORKS).then_some("must not be more than 256 addresses and networks")
+    (networks.len() > MAX_NETWORKS).then_some("must not list more than 256 addresses and networks")
 }
 
 #[cfg(test)]

@@ -184,7 +184,8 @@ impl Timing {
             (
                 "election_min",
                 self.election_min / 2 >= self.heartbeat,
-                "must be at least twice timing.heartbeat, or one late heartbeat starts an election",
+                "must be at least twice timing.heartbeat; otherwise one late heartbeat starts an \
+                 election",
             ),
             (
                 "election_max",
@@ -199,7 +200,8 @@ impl Timing {
             (
                 "quorum_grace",
                 self.quorum_grace / 4 >= self.election_max,
-                "must be at least four times timing.election_max, or an election would close streams",
+                "must be at least four times timing.election_max; otherwise an election would \
+                 close streams",
             ),
             (
                 "handshake_backoff_max",

@@ -258,12 +258,15 @@ impl Node {
                 ErrorCode::Unavailable,
                 "name: the cluster has the maximum number of bridges",
             )
-            .with_fix("remove an unused bridge")),
+            .with_fix("remove an unused bridge first")),
             Err(ConsensusError::Refused(ConfigureError::Rotating)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("name: bridge {bridge} already has two valid secrets"),
             )
-            .with_fix("configure the component with the newer secret, retire the older secret, then rotate again")),
+            .with_fix(
+                "configure the component with the newer secret, retire the older secret, \
+                 then rotate the secret again",
+            )),
             Err(ConsensusError::Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
                 ErrorCode::Invalid,
                 format!("generation: bridge {bridge} has no secret of that generation"),
@@ -273,7 +276,7 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("generation: the newest secret of bridge {bridge} cannot be retired"),
             )
-            .with_fix("rotate first, or remove the bridge")),
+            .with_fix("rotate the secret first, or remove the bridge")),
             other => other.map_err(|error| failure(self, error)),
         }
     }

@@ -48,7 +48,7 @@ impl Node {
         for part in keep {
             match part {
                 DomainPart::Tokens if has_file_tokens && !stays_with_file => {
-                    return Err(invalid("tokens: these settings replace [clients.token] in the node configuration, and cannot reuse its keys".to_owned()).with_fix("specify the token keys again, or disable token login"));
+                    return Err(invalid("tokens: these settings replace [clients.token] in the node configuration, and cannot reuse its keys".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
                 }
                 DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
                 DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
@@ -133,7 +133,11 @@ impl Node {
             users.map(|(local, _)| format!("{local}@{name}")).collect()
         };
         let has_users = |count: &str| {
-            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix("remove the users first, or remove them together with the domain; this erases all their data")
+            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix(
+                "remove \
+                 the users first, or remove the domain together with its users, which erases all \
+                 their data",
+            )
         };
         if !users.is_empty() && !with_users {
             return Err(has_users(&format!("{} users", users.len())));
@@ -212,7 +216,7 @@ impl Node {
                     ErrorCode::Conflict,
                     format!("{field}: Jitsi needs {domain}"),
                 )
-                .with_fix("`xmpp jitsi remove` removes Jitsi with its domains"))
+                .with_fix("run `xmpp jitsi remove` to remove Jitsi and its domains"))
             }
             _ => Ok(()),
         }

@@ -116,7 +116,7 @@ impl Node {
             ),
             Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
                 "the maximum number of room services is already scheduled for erasure",
-                "erase some of them with `xmpp erasure now`",
+                "run `xmpp erasure now` to erase some of those room services",
             ),
             Err(error) => Err(self.level_failure(error, Level::V0_4)),
         }

@@ -230,6 +230,9 @@ impl Node {
 }
 
 fn no_store() -> AdminError {
-    AdminError::new(ErrorCode::Unavailable, "owner: no store is available")
-        .with_fix("check `xmpp store show`, and try again")
+    AdminError::new(
+        ErrorCode::Unavailable,
+        "owner: no message store is available",
+    )
+    .with_fix("check `xmpp store show`, and try again")
 }

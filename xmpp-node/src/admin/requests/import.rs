@@ -30,7 +30,8 @@ use crate::security::sealing::{self, SealingKey};
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(20);
 
-const OTHER_ROOM: &str = "a room of this name exists here, and was not imported: destroy it (`xmpp room destroy`), and import again";
+const OTHER_ROOM: &str = "a room of this name exists here and was not created by an import: run \
+     `xmpp room destroy` to remove the existing room, then import again";
 
 /// Derives and seals the credentials of imported users.
 struct Passwords {
@@ -41,9 +42,9 @@ struct Passwords {
 impl Secrets for Passwords {
     fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str> {
         let prepared = passwords::prepared(password).filter(|it| !it.is_empty());
-        let prepared = prepared
-            .ok_or("it is empty, or has characters that no password may have (RFC 4013)")?;
-        let salt = || sealing::random().map_err(|_| "the system gave no random numbers");
+        let prepared =
+            prepared.ok_or("the password is empty or contains prohibited characters (RFC 4013)")?;
+        let salt = || sealing::random().map_err(|_| "the system's random number generator failed");
         let salts = [salt()?, salt()?];
         Ok((!self.dry_run).then(|| Credentials::derive(&prepared, &salts, DEFAULT_ITERATIONS)))
     }
@@ -168,7 +169,8 @@ impl Node {
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,
                 (Kind::User, ConfigureError::Full) => {
-                    "the cluster has as many users as clients.users allows: raise it, and import again"
+                    "the cluster has the maximum number of users: raise clients.users, and \
+                     import again"
                 }
                 (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
                     return Err(again(
@@ -177,7 +179,7 @@ impl Node {
                 }
                 (Kind::Part(bounds), ConfigureError::Full) => bounds,
                 (_, ConfigureError::Exists) => OTHER_ROOM,
-                _ => "its user or room does not exist here",
+                _ => "the user or room that owns this data does not exist in this cluster",
             };
             done.left_out.push(LeftOut {
                 record: *record,
@@ -311,27 +313,36 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 const fn bounds(part: &Part) -> &'static str {
     match part {
         Part::Room(_) => {
-            "there are 10000 rooms, or the budget of muc is used up (`xmpp cluster limits`)"
+            "the cluster has the maximum of 10000 rooms, or the muc storage budget is exhausted \
+             (see `xmpp cluster limits`)"
         }
         Part::Groups(_) => {
-            "only shared groups are left out: one has 1000 members, or the budget of shared_roster is used up (`xmpp cluster limits`)"
+            "only shared groups were skipped: a group has the maximum of 1000 members, or the \
+             shared_roster storage budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Contacts(_) => {
-            "not all fit: the roster has 1000 contacts, or the budget of roster is used up (`xmpp cluster limits`)"
+            "not all contacts were imported: the roster has the maximum of 1000 contacts, or the \
+             roster storage budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Blocked(_) => {
-            "the user blocks 1000 addresses, or the budget of blocking is used up (`xmpp cluster limits`)"
+            "the user's block list has the maximum of 1000 addresses, or the blocking storage \
+             budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Private(_) => {
-            "private storage has 100 elements or 128 KiB, or the budget of private_xml or pep is used up (`xmpp cluster limits`)"
+            "the user's private storage has the maximum of 100 elements or 128 KiB, or the \
+             private_xml or pep storage budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Vcard(_) | Part::Node(_) => {
-            "not all fit: the user stores as much as it may, or the budget of pep is used up (`xmpp cluster limits`)"
+            "not all items were imported: the user's storage limit is reached, or the pep \
+             storage budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Waiting(_) => {
-            "not all fit: the queue of the user is full, or half of state_bytes is used (`xmpp cluster limits`)"
+            "not all offline messages were imported: the user's queue is full, or half of the \
+             state_bytes limit is in use (see `xmpp cluster limits`)"
         }
-        Part::ArchivePreferences(_) => "the budget of archive is used up (`xmpp cluster limits`)",
+        Part::ArchivePreferences(_) => {
+            "the archive storage budget is exhausted (see `xmpp cluster limits`)"
+        }
     }
 }
 

@@ -177,10 +177,12 @@ impl Node {
                 let level = self.streams.applied.router().level();
                 let text = match needed {
                     Level::ROOMS => format!(
-                        "chat rooms need level {needed} of the cluster, which has level {level}"
+                        "chat rooms require cluster feature level {needed}, but the cluster is \
+                         at level {level}"
                     ),
                     _ => format!(
-                        "this request needs level {needed} of the cluster, which has level {level}"
+                        "this request requires cluster feature level {needed}, but the cluster \
+                         is at level {level}"
                     ),
                 };
                 AdminError::new(ErrorCode::Conflict, text)

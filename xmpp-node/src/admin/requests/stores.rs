@@ -52,7 +52,8 @@ impl Node {
         for database in kept {
             warn!(
                 database,
-                "this database is not emptied, because it may have records that are missing from the store; later erasures do not apply to it"
+                "this database is not emptied, because it may have records that are missing from \
+                 the current store; data that you erase later remains in this database"
             );
         }
         store.accept_gap();

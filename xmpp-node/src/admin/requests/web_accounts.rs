@@ -93,7 +93,7 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("name: the cluster has the maximum of {ACCOUNTS} web accounts"),
             )
-            .with_fix("remove one with `xmpp web remove`"),
+            .with_fix("run `xmpp web remove` to remove an unused account"),
             ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
                 ErrorCode::Conflict,
                 "name: another request has just changed this web account",

@@ -53,7 +53,8 @@ impl Hook {
             fault(
                 "hook.url",
                 what,
-                "check that the hook responds to every node within 5 s, and specify the CA that issued its certificate",
+                "check that the hook responds to every node within 5 s, and specify the CA that \
+                 issued the hook's certificate",
             )
         };
         let question =

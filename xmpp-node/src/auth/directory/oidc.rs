@@ -23,7 +23,8 @@ use crate::runtime::workers::Requester;
 /// How long the configuration of the issuer is kept, and the pause after a request for it that has failed.
 const LIFETIME: Duration = Duration::from_secs(3600);
 const PAUSE: Duration = Duration::from_secs(1);
-const REACH: &str = "check that the URL is correct and reachable from every node, and specify the CA that issued its certificate";
+const REACH: &str = "check that the URL is correct and reachable from every node, and specify \
+     the CA that issued the server's certificate";
 
 pub(super) struct Oidc {
     settings: admin::Oidc,

@@ -122,7 +122,8 @@ async fn compare(
             format!(
                 "{missing} users are missing from the directory at once; as a precaution, no user is disabled for 30 minutes"
             ),
-            "check that the server has all entries; if these users have left, wait, or use `xmpp user disable`",
+            "check that the server has all entries; if these users were removed on purpose, wait \
+             or run `xmpp user disable`",
         ));
     }
     names.extend(listed.keys().map(|it| (it.clone(), true)));

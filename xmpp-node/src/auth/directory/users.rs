@@ -34,7 +34,8 @@ pub(crate) struct Users<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum UpdateError {
     #[error(
-        "this user name belongs to another person; an administrator must remove that user or set a password for it"
+        "this user name belongs to another person; an administrator must remove the existing \
+         user or set that user's password"
     )]
     AnotherPerson,
     #[error("the cluster has the maximum number of users (clients.users)")]

@@ -105,7 +105,8 @@ impl PolledStream {
         let response = bosh::try_response(&text);
         if let Err(error) = response {
             let name = self.connection.with_session(|_, it| it.name.to_string());
-            tracing::error!(%error, name, "a stanza for a BOSH session is malformed; closing the session without confirming it");
+            tracing::error!(%error, name, "a stanza for a BOSH session is malformed; closing the \
+                 session without confirming the stanza");
             self.close(StreamCondition::InternalServerError);
         }
         response.ok()

@@ -25,7 +25,7 @@ const GAUGES: [(&str, &str, Value); 5] = [
     ),
     (
         "capacity_limit",
-        "Usage of a resource at which requests are rejected.",
+        "Usage threshold of a resource; requests are rejected when it is reached.",
         |it| Some(it.limit),
     ),
     (

@@ -82,7 +82,8 @@ impl Metrics {
             "queue_bytes": self.sessions.queue_bytes, "Bytes in all bridges' queues";
             "longest_queue": self.sessions.longest_queue, "Stanzas in the longest queue";
             "state_bytes": self.state_bytes, "Bytes in all queues, counted towards limits.state_bytes";
-            "kept_bytes": self.kept_bytes, "Bytes stored by all modules and for requests to or from shared bridges; xmpp cluster limits shows the budgets";
+            "kept_bytes": self.kept_bytes, "Bytes stored by all modules, plus pending requests \
+                 to or from shared bridges; run `xmpp cluster limits` to see the budgets";
             "users": self.users, "Users that administrators have added";
             "temporary_users": self.temporary_users, "Temporary users, who have no password and exist only during their sessions";
             "client_sessions": self.clients, "Client sessions, including disconnected sessions that can be resumed";
@@ -102,7 +103,7 @@ impl Metrics {
             "raft_votes_seen": self.raft.votes_seen, "Voters that are currently reachable";
             "raft_voters": self.raft.voters, "Voters in the cluster";
             "raft_leader_changes": self.leader_changes, "Leader changes observed by this node";
-            "raft_log_bytes": self.log_bytes, "Bytes of log entries not purged, in memory and on disk";
+            "raft_log_bytes": self.log_bytes, "Bytes of log entries that have not been purged yet, in memory and on disk";
             "raft_snapshot_index": self.snapshot_index, "Log index of the last snapshot";
             "peer_reachable": self.raft.peer_reachable, "1 if the member is reachable";
             "reload_failures": self.reload_failures, "Failed certificate reloads";

@@ -30,7 +30,8 @@ const GAUGES: [(&str, &str); 6] = [
     ),
     (
         "store_complete",
-        "1 if the store has all records trimmed from the journal and accepts writes.",
+        "1 if the store accepts writes and contains every record that was removed from the \
+         journal.",
     ),
     (
         "store_lag_records",
@@ -39,7 +40,7 @@ const GAUGES: [(&str, &str); 6] = [
     ("store_bytes", "Size of the store's database in bytes."),
     (
         "store_journal_bytes",
-        "Bytes of lookups and of journal records not yet written to the stores.",
+        "Size in bytes of the lookups, plus the journal records not yet written to the stores.",
     ),
     (
         "store_journal_limit_bytes",

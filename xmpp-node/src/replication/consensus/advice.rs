@@ -6,7 +6,10 @@ use std::io;
 /// Advice for a file whose content is not what the node wrote.
 pub(super) fn damaged() -> &'static str {
     crate::runtime::managed::replace_member(
-        "if a majority of the other members is running, save the readable stanzas with `xmpp rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, and restart the node; it rejoins as a new member automatically if `cluster.seeds` is set, otherwise run `xmpp cluster join`",
+        "if a majority of the other members is running, save the readable stanzas with `xmpp \
+         rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, \
+         and restart the node; the node rejoins as a new member automatically if `cluster.seeds` \
+         is set, otherwise run `xmpp cluster join`",
     )
 }
 
@@ -20,7 +23,7 @@ pub(super) fn on(error: &io::Error) -> &'static str {
             "; free disk space or enlarge the volume, and restart the node; no accepted stanza is lost"
         }
         io::ErrorKind::ReadOnlyFilesystem | io::ErrorKind::PermissionDenied => {
-            "; give the node write permission for this path, and restart it"
+            "; give the node write permission for this path, and restart the node"
         }
         _ => "",
     }

@@ -150,7 +150,8 @@ impl Proposer {
                 if !batches.is_empty() && attempts >= ATTEMPTS {
                     warn!(
                         batches = batches.len(),
-                        "no quorum accepts the proposals; they remain queued on the proposing nodes"
+                        "cannot commit the proposed changes without a quorum; the changes remain \
+                         queued on the nodes that proposed them"
                     );
                 }
                 batches.clear();

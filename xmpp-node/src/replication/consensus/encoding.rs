@@ -26,22 +26,22 @@ pub(super) const VERSION: u8 = 1;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// There is no byte left where an entry should begin.
-    #[error("no entry where one was expected")]
+    #[error("an expected log entry is missing")]
     Empty,
     /// Written by a version of this program that this one does not know.
-    #[error("entry of unknown version {0}")]
+    #[error("the log entry has the unknown version {0}")]
     Version(u8),
     /// The header is not what postcard expects.
     #[error("malformed entry header")]
     Header,
     /// The index is `u64::MAX`, after which no log could go on.
-    #[error("entry index out of range")]
+    #[error("the log entry index is out of range")]
     Index,
     /// A voter of the membership is not among its nodes, or it has no voters at all.
-    #[error("entry with an invalid membership")]
+    #[error("the log entry contains an invalid membership")]
     Membership,
     /// The payload runs past the end.
-    #[error("entry payload of {expected} bytes truncated after {found}")]
+    #[error("the log entry is truncated: expected {expected} bytes of payload, found {found}")]
     Payload {
         /// Bytes the header announced.
         expected: u64,

@@ -133,7 +133,8 @@ impl Consensus {
             return JoinAnswer::Refused("the cluster is not configured yet".to_owned());
         };
         if self.applied.router().was_removed(request.id) {
-            let text = "this node was removed; wait a second for it to reset, then join again";
+            let text =
+                "this node was removed; wait a second for the node to reset, then join again";
             return JoinAnswer::Refused(text.to_owned());
         }
         if self.voters().contains(&request.id) && !self.is_joint() {
@@ -189,7 +190,9 @@ impl Consensus {
             });
             (!known).then(|| {
                 format!(
-                    "the cluster has a different secret for bridge {name}: show it with `xmpp callbridge list --reveal` on a member, and set it with `xmpp callbridge add-secret {name}` on this node"
+                    "the cluster has a different secret for bridge {name}: run `xmpp callbridge \
+                     list --reveal` on a member to show that secret, then run `xmpp callbridge \
+                     add-secret {name}` on this node"
                 )
             })
         });

@@ -131,7 +131,9 @@ impl Consensus {
             // Only one of the two would answer at that address.
             let (peer, other) = (member.peer, &other.name);
             return Err(ConsensusError::Taken(format!(
-                "{peer} is the address of {other}: set another address with `xmpp listen`; if {other} is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove {other}` on a member"
+                "{peer} is the address of {other}: set another address with `xmpp listen`; if \
+                 {other} is permanently lost, run `xmpp rescue <file>` on that member's data \
+                 directory, then run `xmpp cluster remove {other}` on a member"
             )));
         }
         if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {

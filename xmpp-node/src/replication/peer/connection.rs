@@ -77,7 +77,7 @@ pub(super) enum Fault {
     Frame(#[from] FrameError),
     #[error("unexpected frame {0:?}")]
     Unexpected(Tag),
-    #[error("more answers than items on a stream")]
+    #[error("the peer sent more responses than there were requests on a stream")]
     Overrun,
 }
 

@@ -29,7 +29,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         a.button href="/abuse/rooms" { "Destroy rooms by creator" }
     };
     let top = html! {
-        p.sub { "CPU time decays with a half-life of five minutes." }
+        p.sub { "Recent CPU time counts most: the value halves every five minutes." }
         (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "No resource usage has been recorded yet."))
     };
     let main = html! {

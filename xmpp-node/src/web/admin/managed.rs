@@ -8,10 +8,13 @@ pub(super) fn warning(resource: &str, path: &str) -> Markup {
     let text = match path {
         _ if resource.is_empty() => return Markup::default(),
         "/user/remove" => {
-            "If a Secret of the manifest lists this user, the operator creates the user again, without the erased data. Delete the key from that Secret instead."
+            "If a Secret referenced by the manifest lists this user, the operator creates the \
+             user again, without the erased data. Delete the key from that Secret instead."
         }
         "/user/password" | "/user/lock-out" => {
-            "If a Secret of the manifest lists this user, also change the password in that Secret. Otherwise the operator may set the old password again, for example after a restore."
+            "If a Secret referenced by the manifest lists this user, also change the password in \
+             that Secret. Otherwise the operator may set the old password again, for example \
+             after a restore."
         }
         "/domain/login" | "/domain/remove" => {
             "If `spec.domains` or `spec.jitsi` defines this domain, the operator reverts this change. Edit the manifest instead."

@@ -74,7 +74,7 @@ pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(),
     require(
         has_login,
         "passwords",
-        "nobody could log in: allow passwords, anonymous users, tokens or a directory",
+        "no login method is enabled: enable passwords, anonymous users, tokens or a directory",
     )?;
     require(
         domain.resources.is_none_or(|it| (1..=1000).contains(&it)),
@@ -114,7 +114,7 @@ fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
         require(
             is_url,
             &format!("{field}.keys"),
-            "must be a URL with https or http, and without a password",
+            "must be an https or http URL without a password",
         )?;
     }
     let is_known = tokens
@@ -135,7 +135,7 @@ fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
         require(
             values.len() <= MAX_ROOM_LISTS && values.iter().all(|it| !it.is_empty()),
             &format!("{field}.{list}"),
-            "must be at most 100 values, none of them empty",
+            "must have at most 100 values, and no empty value",
         )
     })
 }
@@ -209,12 +209,12 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
     require(
         is_known,
         "fixed",
-        format!("must be among {}", ROOM_FIELDS.join(", ")),
+        format!("must contain only these values: {}", ROOM_FIELDS.join(", ")),
     )?;
     require(
         service.defaults.password.is_none(),
         "defaults.password",
-        "cannot be a default",
+        "cannot be set as a default",
     )?;
     if let Some(fault) = room_fault(&service.defaults) {
         return Err(Fault::new(
@@ -301,7 +301,7 @@ pub(in crate::admin) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
     require(
         features.lobby || !features.wait_for_host,
         "features.wait_for_host",
-        "needs the lobby, in which guests wait",
+        "requires the lobby to be enabled, because guests wait there",
     )?;
     require(
         jitsi.login != JitsiLogin::Anonymous || !features.wait_for_host,

@@ -10,7 +10,7 @@ const CA_BYTES: usize = 32 << 10;
 
 pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {
     let Some(url) = url.map(Secret::expose) else {
-        return ca.map(|_| Fault::new("ca", "is only for PostgreSQL"));
+        return ca.map(|_| Fault::new("ca", "applies only to PostgreSQL"));
     };
     if !url.starts_with("postgresql://") && !url.starts_with("postgres://") {
         let rule = "must be a URL such as postgresql://user:password@host:5432/database";

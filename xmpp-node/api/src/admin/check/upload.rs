@@ -18,11 +18,11 @@ pub(super) fn check(upload: &Upload) -> Option<Fault> {
     let file = upload.file_limit();
     let size = match upload.bucket {
         None => (!(1..=STORE_FILE_BYTES).contains(&file))
-            .then_some("must be 1 byte to 100 MiB; larger files need a bucket"),
+            .then_some("must be 1 byte to 100 MiB; larger files need an S3 bucket"),
         Some(_) => (!(1..=BUCKET_FILE_BYTES).contains(&file)).then_some("must be 1 byte to 5 GiB"),
     };
     let below =
-        format!("must be at least the largest file, which has {file} bytes (upload.file_bytes)");
+        format!("must be at least the maximum file size of {file} bytes (upload.file_bytes)");
     let quota = |bytes: u64| (bytes < file).then_some(below.as_str());
     let rules = [
         ("url", url_fault(&upload.url)),
@@ -78,11 +78,11 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
         ),
         (
             "bucket.ca",
-            (!is_ca).then_some("must have at most 32 KiB, and no private key"),
+            (!is_ca).then_some("must be at most 32 KiB and must not contain a private key"),
         ),
         (
             "bucket.access_key_id",
-            (!is_id).then_some("must be the id of a key, without spaces and line breaks"),
+            (!is_id).then_some("must be an access key ID without spaces or line breaks"),
         ),
         (
             "bucket.secret_access_key",

@@ -74,7 +74,11 @@ impl Session<'_> {
         let entry = match &entries[..] {
             [] => return Ok(Found::Nobody),
             [only] => only,
-            _ => return Ok(Found::Unclear("several entries have this name")),
+            _ => {
+                return Ok(Found::Unclear(
+                    "several entries have this name in the LDAP directory",
+                ));
+            }
         };
         let Some(subject) = self.subject(entry) else {
             return Ok(Found::Unclear(

@@ -120,7 +120,7 @@ pub enum Damage {
         found: u64,
     },
     /// A segment does not begin with the state that the one before it ended with.
-    #[error("the segment does not continue the one before it")]
+    #[error("the segment does not continue the previous segment")]
     State,
     /// A segment ends elsewhere than the one after it says.
     #[error("the segment ends here, not at byte {0}")]

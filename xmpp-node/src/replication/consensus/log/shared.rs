@@ -120,7 +120,7 @@ impl Shared {
         if entries.iter().map(weight).sum::<u64>() > APPEND_BYTES {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
-                "append of more than 1 GiB",
+                "cannot append more than 1 GiB to the log at once",
             ));
         }
         let mut inner = self.open()?;

@@ -53,7 +53,8 @@ async fn create(admin: Admin, mut form: Form) -> Page {
         return done("/room", &name, "created");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "A name without a domain, such as board, is created in the default room service."))
+        (form.field(Kind::Name, "name", "Name or address", "", "If you enter a name without a \
+             domain, such as board, the room is created in the default room service."))
         (form.field(Kind::Text, "settings.title", "Title", "", ""))
         (form.field(Kind::Name, "affiliations", "Owner", "", "The address of a user. Without an owner, only administrators can change the room."))
         (form.checkbox("settings.members_only", "Members-only", false))

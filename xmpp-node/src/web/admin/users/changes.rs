@@ -39,7 +39,8 @@ async fn add(admin: Admin, mut form: Form) -> Page {
         return done("/user", &name, "added");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "A name without a domain, such as ann, is added to the first domain."))
+        (form.field(Kind::Name, "name", "Name or address", "", "If you enter a name without a \
+             domain, such as ann, the user is added to the first domain."))
         (form.secret_twice("password", "Password", ""))
     };
     admin.dialog(
@@ -175,7 +176,9 @@ async fn end(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         (form.hidden("resource"))
-        p { "The device " strong { (text(&resource)) } " will be disconnected and removed from its rooms. To prevent it from logging in again, first change the user's password, here or in the directory." }
+        p { "The device " strong { (text(&resource)) } " will be disconnected and removed from \
+             its rooms. To prevent the device from logging in again, first change the user's \
+             password, here or in the directory." }
     };
     dialog(
         &admin,

@@ -29,7 +29,7 @@ pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> 
             require(
                 ca.as_ref().is_none_or(|it| it.len() <= 32 << 10),
                 "ca",
-                "must not be longer than 32 KiB: give only the CAs of this server",
+                "must not be longer than 32 KiB: include only the CAs of this server",
             )
         })
         .map_err(|fault| Fault::new(format!("{field}.{kind}.{}", fault.key), fault.reason))
@@ -52,7 +52,7 @@ fn ldap(ldap: &Ldap) -> Result<(), Fault> {
         require(
             ldap.tls != LdapTls::Off || url.starts_with("ldap:"),
             "tls",
-            "cannot be off for ldaps",
+            "cannot be off for ldaps:// URLs",
         )?;
     }
     require(
@@ -85,7 +85,7 @@ fn ldap(ldap: &Ldap) -> Result<(), Fault> {
     require(
         ldap.filter.contains("%u"),
         "filter",
-        "must have %u for the name, as in (uid=%u)",
+        "must contain %u as a placeholder for the user name, as in (uid=%u)",
     )?;
     require(
         ldap.sync_seconds <= 86_400,
@@ -146,7 +146,7 @@ fn web_url(field: &str, url: &str) -> Result<(), Fault> {
     require(
         is_safe,
         field,
-        "must be a URL with https, or with http to localhost, and without a password",
+        "must be an https URL without a password; http is allowed only for localhost",
     )
 }
 
