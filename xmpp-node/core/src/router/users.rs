@@ -313,6 +313,7 @@ impl Router {
     }
 
     /// Removes a user, if it exists.
+    #[allow(clippy::unit_arg, reason = "some modules keep no data per user")]
     fn remove_user(&mut self, jid: BareJid<'_>, context: &mut Context) -> Option<()> {
         // Modules need the user's state to announce that its clients go.
         for session in self.sessions_of(jid) {

@@ -28,7 +28,7 @@ pub(super) async fn ask(
     owners: &[String; Service::PUBLIC.len()],
     members: &[String],
 ) -> Resolver {
-    let name = server.map_or_else(|| "system DNS".to_owned(), |server| server.to_string());
+    let name = server.map_or_else(|| "the system's".to_owned(), |server| server.to_string());
     let resolver = match resolver(server, ATTEMPT) {
         Ok(resolver) => resolver,
         Err(error) => {

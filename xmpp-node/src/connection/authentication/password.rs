@@ -39,7 +39,7 @@ impl Connection {
             let login = match (own.filter(|_| is_local), &host.directory) {
                 (None | Some(Login::Refused(_)), Some(directory)) => {
                     directory
-                        .log_in(context.users(&directory), &requester, &local, password)
+                        .log_in(context.users(directory), &requester, &local, password)
                         .await
                 }
                 (own, _) => own.unwrap_or(Login::Refused(String::new())),
