@@ -65,7 +65,9 @@ def test_five_commands_make_a_cluster_in_which_people_chat_while_a_host_fails(ho
     file.write_text(json.dumps(zone))
     with others.running(sys.executable, Path(__file__).with_name("nameserver.py"), OTHERS, 53, file, log=file.with_suffix(".log")):
         wait_until(lambda: f"{OTHERS}:53" in others.run("ss", "--udp", "--listening", "--numeric").stdout, "DNS is there")
-        typed(first, f"xmpp doctor --dns {OTHERS}")
+        # Beside other tests, this machine's disk can really be slow.
+        report = typed(first, f"xmpp doctor --dns {OTHERS} || [ $? = 1 ]")
+        assert f"Found: 0 faults, {report.count('WARNING slow_disk')} warning" in report, report
 
     typed(third, "xmpp user add romeo", given=PASSWORD)
     pid = (first.directory / "state/lock").read_text().strip()
