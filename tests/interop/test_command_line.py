@@ -115,7 +115,7 @@ def test_a_question_that_nobody_sees_can_still_be_answered(node):
         ("xmpp callbridge list --revael -o json", "a similar argument exists: '--reveal'"),
         ("xmpp --output=json cluster", "a command is missing"),
         ("pki inspct xmpp.crt -o json", "'inspect'"),
-        ("kubectl-xmpp stauts -o json", "a similar subcommand exists: 'status'"),
+        ("kubectl-xmpp stauts -o json", "similar subcommands exist: 'abuse', 'status'"),
     ],
 )
 def test_a_program_that_mistypes_gets_an_error_like_any_other(node, line, said):

@@ -148,7 +148,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
         await expect(headline).to_have_text(re.compile(f"{others} All 3 members are reachable.$"), timeout=30_000)
         with leader.frozen():
             await expect(headline).to_have_text(re.compile(f"{others} 2 of 3 members are reachable.$"))
-            await expect(page.locator("#faults")).to_contain_text(f"{leader.name} does not answer {node.name}")
+            await expect(page.locator("#faults")).to_contain_text(f"{leader.name} is unreachable from {node.name}")
             await expect(page.locator("#who .cross")).to_have_count(1)
             await expect(page.locator("#members tr", has_text=leader.name)).to_contain_text("unreachable")
             await expect(page.locator("#traffic")).to_contain_text("Longest period without a leader")
