@@ -298,7 +298,7 @@ fn failures_name_object_cause_and_next_step() {
         text.starts_with("Error: get XmppCluster xmpp in namespace calls: it does not exist"),
         "{text}"
     );
-    assert!(text.contains("\nFix: kubectl get xmc"), "{text}");
+    assert!(text.contains("\nFix: run `kubectl get xmc"), "{text}");
     assert!(forbidden().is_forbidden() && forbidden().exit_code() == 1);
     let away = Failure::of(
         "list pods",

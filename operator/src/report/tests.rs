@@ -511,7 +511,7 @@ fn a_resource_that_fills_up_is_one_warning_and_leaves_the_cluster_ready() {
         .find(|it| it.type_ == KIND)
         .expect("set")
         .message;
-    assert!(message.contains("xmpp-1 is filling up, raise spec.storage.size"));
+    assert!(message.contains("xmpp-1 is filling up: raise spec.storage.size"));
     assert_eq!(with(19).status(Some(&low)), low);
     is(
         &with(5).status(Some(&low)),
