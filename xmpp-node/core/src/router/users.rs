@@ -325,7 +325,6 @@ impl Router {
         for session in user.sessions.values() {
             self.end_client(*session, context);
         }
-
         each_module!(M => self.charge::<M>((M::user(&user.slots).size(), 0)));
         let slots = &mut user.slots;
         each_module!(M => M::user_removed(&mut self.effects(context), jid, std::mem::take(M::user_mut(slots))));
