@@ -72,7 +72,7 @@ async def test_a_whole_dump_loses_nothing_and_an_older_one_elsewhere_has_a_gap(c
     await eventually(lambda: cluster.state(host) == "failed", "the server is lost", 30)
     load(server, "older.sql", "restored")
     await eventually(lambda: cluster.state(host) == "gap", "the copy is taken", 30)
-    assert "moderation or retraction" in await aside(accept_gap, cluster, host)
+    assert "Moderated or retracted messages may reappear" in await aside(accept_gap, cluster, host)
     await aside(arrive, cluster, "postgresql")
     assert await history(cluster, ann) == ["old"]
     private = "SELECT count(*) FROM xmpp_rows WHERE position('private' IN data) > 0"
