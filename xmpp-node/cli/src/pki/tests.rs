@@ -141,7 +141,10 @@ fn what_cannot_be_used_is_named_with_a_way_out() {
         ("inspect der.cer", "openssl x509 -inform der"),
         ("inspect locked.key", "the key is encrypted"),
         ("inspect text", "holds no certificate, key or request"),
-        ("inspect odd.crt", "odd.crt: the content is not a certificate"),
+        (
+            "inspect odd.crt",
+            "odd.crt: the content is not a certificate",
+        ),
         ("inspect large", "is larger than"),
         ("match odd.crt odd.crt", "holds no private key"),
         ("csr ../x CN:example.test", "is not a valid file name"),
