@@ -13,7 +13,7 @@ help: ## this list
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/require && scripts/claim
-	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 3 minutes on two cores, this once' >&2
+	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 4 to 5 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
