@@ -157,6 +157,16 @@ impl Embedded {
     /// Refuses a write that would take space which the log and the next snapshots, of so many bytes each, need.
     pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
         let (free, reserve) = self.space(snapshot)?;
+        self.require(free, reserve)
+    }
+
+    /// Refuses work that can wait, such as indexing, with less than twice that space. So it never takes the last space from new rows.
+    pub(super) fn require_spare_space(&self, snapshot: u64) -> Result<(), Error> {
+        let (free, reserve) = self.space(snapshot)?;
+        self.require(free, reserve.saturating_mul(2))
+    }
+
+    fn require(&self, free: u64, reserve: u64) -> Result<(), Error> {
         if free >= reserve {
             return Ok(());
         }

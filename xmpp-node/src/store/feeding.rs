@@ -15,6 +15,7 @@ use xmpp_store::{Batch, Error, Found};
 
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
+use super::writer::indexing::Indexing;
 use super::writer::{PERIOD, RETRY};
 use super::{QUERY_TIMEOUT, Store};
 use crate::runtime::ticks;
@@ -30,6 +31,7 @@ struct Feeder<'a> {
     /// Whether this node has written as the leader, and nothing has failed since.
     is_open: bool,
     must_purge: bool,
+    indexing: Indexing,
     /// The result of the last look.
     found: Found,
     look_at: Instant,
@@ -44,6 +46,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         is_target,
         is_open: false,
         must_purge: true,
+        indexing: Indexing::new(),
         found: Found {
             cursor: None,
             failures: Vec::new(),
@@ -92,6 +95,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         };
         tokio::select! {
             () = records, if leads => {}
+            () = feeder.indexing.due(), if leads && feeder.is_open => {}
             () = external.hurry.notified() => {}
             () = sleep_until(feeder.look_at) => {}
             _ = leadership.changed() => {}
@@ -184,7 +188,10 @@ impl Feeder<'_> {
         }
         if self.must_purge {
             self.must_purge = self.external.work(|it| it.purge()).await?;
+            self.indexing.note_change();
         }
+        let step = self.external.work(|it| it.index());
+        self.indexing.run(self.store, step).await;
         Ok(has_more || self.must_purge)
     }
 
@@ -266,6 +273,7 @@ impl Feeder<'_> {
         let cursor = self.external.work(move |it| it.write(&batch)).await?;
         self.external.written.send_replace(cursor);
         self.found.cursor = Some(cursor);
+        self.indexing.note_change();
         Ok(())
     }
 }

@@ -2,9 +2,11 @@
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`], when the node is awake anyway. It writes
 //! if a query waits, if [`WORTH`] records have gathered, and before each sync. It syncs every [`SYNC`], or at each look while the journal
-//! fills. It deletes erased rows between its writes.
+//! fills. It deletes erased rows and maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written twice or left out.
+
+pub(super) mod indexing;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +17,7 @@ use xmpp_core::modules::store::{Change, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
 
+use self::indexing::Indexing;
 use super::{Store, blocking};
 use crate::runtime::ticks;
 
@@ -40,6 +43,7 @@ pub(super) struct Writer<'a> {
     /// When to delete rows next; `None` if there are none to delete.
     pub(super) purge_at: Option<Instant>,
     purged_at: Instant,
+    indexing: Indexing,
     /// Whether a damaged file may wait to be deleted.
     has_aside: bool,
     /// Since when no member has had what this store lacks.
@@ -113,6 +117,7 @@ impl<'a> Writer<'a> {
             synced: (written, now),
             purge_at: Some(now),
             purged_at: now,
+            indexing: Indexing::new(),
             has_aside: true,
             stuck_since: None,
         })
@@ -160,6 +165,7 @@ impl<'a> Writer<'a> {
         if self.purge_at.is_some_and(|at| at <= Instant::now()) {
             self.purge().await?;
         }
+        self.index().await?;
         if !has_more {
             self.wait().await;
         }
@@ -202,6 +208,7 @@ impl<'a> Writer<'a> {
         }
         self.store.lock().erased_ahead = None;
         self.store.written.send_replace(self.written);
+        self.indexing.note_change();
         if erases {
             self.purge_at.get_or_insert(self.purged_at + PURGE_PERIOD);
         }
@@ -245,10 +252,30 @@ impl<'a> Writer<'a> {
         let (has_more, bytes) = purged.await?;
         self.store.lock().bytes = bytes;
         self.purged_at = Instant::now();
+        self.indexing.note_change();
         // The log needs the same disk, so a purge takes at most half of the time.
         self.purge_at = has_more
             .then(|| self.purged_at + (self.purged_at - began).max(Duration::from_millis(1)));
         Ok(())
+    }
+
+    async fn index(&mut self) -> Result<(), Error> {
+        let (store, database) = (self.store, &self.database);
+        let step = async {
+            let (database, embedded) = (Arc::clone(database), store.embedded.clone());
+            let snapshot = store.consensus.snapshot_bytes();
+            let indexed = store.work(move || {
+                embedded.require_spare_space(snapshot)?;
+                Ok((database.index()?, database.bytes()?))
+            });
+            let (has_more, bytes) = indexed.await?;
+            store.lock().bytes = bytes;
+            Ok(has_more)
+        };
+        match self.indexing.run(store, step).await {
+            Some(error @ Error::Damaged(_)) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     async fn wait(&self) {
@@ -280,6 +307,7 @@ impl<'a> Writer<'a> {
         tokio::select! {
             () = records => {}
             () = self.store.hurry.notified() => {}
+            () = self.indexing.due() => {}
             () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => {}
         }
     }

@@ -1,7 +1,8 @@
 //! The databases that take the records of the journal, and answer queries. [`xmpp_core::modules::store::Model`] defines what both mean.
 //!
-//! All calls block, so a node makes them on threads. A database keeps each erasure for ever, as a few numbers without text: so
-//! [`Database::read`] can bring a copy of any age up to date.
+//! All calls block, so a node makes them on threads. A database keeps erasures for ever, as a few numbers without text: so
+//! [`Database::read`] can bring a copy of any age up to date. From schema version 2 on, an erasure of single rows replaces an earlier one of
+//! the same ids, so a row that is erased and added again any number of times takes constant space.
 
 #[cfg(feature = "postgresql")]
 mod postgresql;
@@ -83,6 +84,13 @@ pub trait Database: Send + Sync {
         Ok(false)
     }
 
+    /// Does a bounded step of index maintenance, and returns whether it should be called again. Queries are correct without it.
+    ///
+    /// The first call upgrades the schema to version 2, which release 0.3.0 cannot open. So a node calls it only from level 6 on.
+    fn index(&self) -> Result<bool, Error> {
+        Ok(false)
+    }
+
     /// The bytes that the database takes on its disk.
     fn bytes(&self) -> Result<u64, Error>;
 }
@@ -94,7 +102,7 @@ pub struct Batch {
     pub after: u64,
     /// The last number of the range.
     pub through: u64,
-    /// Its records in ascending order. Those of rows that were erased since may be missing.
+    /// Its records in ascending order. Rows that were erased since may be missing, and so may erasures that were repeated since.
     pub records: Vec<Record>,
 }
 

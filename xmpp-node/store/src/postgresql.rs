@@ -53,6 +53,20 @@ const FREE: Owner = Owner {
     cursor: 0,
 };
 
+/// The row of `xmpp_store`.
+struct Head {
+    owner: Owner,
+    /// Whether the tables have version 2.
+    is_upgraded: bool,
+}
+
+impl Head {
+    const ABSENT: Self = Self {
+        owner: FREE,
+        is_upgraded: false,
+    };
+}
+
 /// A database in PostgreSQL.
 pub(crate) struct Postgresql {
     pool: Pool,
@@ -93,23 +107,23 @@ impl Postgresql {
             .fold(owner.cursor, u64::min))
     }
 
-    /// Gives the cursor to work that reads one snapshot, in which each statement has this time.
+    /// Gives the cursor, and whether the tables are upgraded, to work that reads one snapshot, in which each statement has this time.
     fn reading<T>(
         &self,
         (call, statement): (Duration, Duration),
-        work: impl AsyncFn(&Client, u64) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client, u64, bool) -> Result<T, Fault>,
     ) -> Result<T, Error> {
         let begin = format!(
             "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = {}; {SETTINGS}",
             statement.as_millis()
         );
         self.pool.call(call, async |client| {
-            let owner = begin_reading(client, &begin).await?;
+            let Head { owner, is_upgraded } = begin_reading(client, &begin).await?;
             // An empty page would tell a client that it has no history.
             if owner.epoch == 0 {
                 return Err(Error::Failed("the database has no store".to_owned()).into());
             }
-            let done = work(client, self.cursor_of(&owner)?).await?;
+            let done = work(client, self.cursor_of(&owner)?, is_upgraded).await?;
             client.batch_execute("ROLLBACK").await?;
             Ok(done)
         })
@@ -119,22 +133,22 @@ impl Postgresql {
     fn writing<T>(
         &self,
         (tables, end): (Tables, &str),
-        work: impl AsyncFn(&Client, Owner) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client, Head) -> Result<T, Fault>,
     ) -> Result<T, Error> {
         let begin = format!(
             "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {}; SET LOCAL lock_timeout = '6s'; {SETTINGS}; {DURABLE}",
             CALL.as_millis()
         );
         self.pool.call(CALL, async |client| {
-            let owner = match (schema::begin(client, &begin).await?, tables) {
+            let head = match (schema::begin(client, &begin).await?, tables) {
                 (true, _) => lock(client).await?,
                 (false, Tables::Make) => {
                     schema::create(client).await?;
                     lock(client).await?
                 }
-                (false, Tables::Leave) => FREE,
+                (false, Tables::Leave) => Head::ABSENT,
             };
-            let done = work(client, owner).await?;
+            let done = work(client, head).await?;
             client.batch_execute(end).await?;
             Ok(done)
         })
@@ -144,7 +158,7 @@ impl Postgresql {
     fn look(&self) -> Result<Option<u64>, Error> {
         self.pool.call(LOOKUP, async |client| {
             let begin = "BEGIN READ ONLY; SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s'";
-            let owner = begin_reading(client, begin).await?;
+            let owner = begin_reading(client, begin).await?.owner;
             client.batch_execute("ROLLBACK").await?;
             Ok(Some(self.cursor_of(&owner)?).filter(|_| owner.epoch != 0))
         })
@@ -158,46 +172,52 @@ enum Tables {
     Leave,
 }
 
-async fn begin_reading(client: &Client, statements: &str) -> Result<Owner, Fault> {
+async fn begin_reading(client: &Client, statements: &str) -> Result<Head, Fault> {
     match schema::begin(client, statements).await? {
-        true => owner(client, "").await,
-        false => Ok(FREE),
+        true => head(client, "").await,
+        false => Ok(Head::ABSENT),
     }
 }
 
 /// Locks the row of `xmpp_store`.
-async fn lock(client: &Client) -> Result<Owner, Fault> {
-    let owner = owner(client, "FOR UPDATE").await;
-    if matches!(&owner, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE))
-    {
+async fn lock(client: &Client) -> Result<Head, Fault> {
+    let head = head(client, "FOR UPDATE").await;
+    if matches!(&head, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE)) {
         client.batch_execute(END_ABANDONED).await?;
         if client.query_typed_opt(AWAITS_STANDBY, &[]).await?.is_some() {
             let why = "a commit is waiting for a synchronous standby; start the standby, or correct synchronous_standby_names";
             return Err(Error::Failed(why.to_owned()).into());
         }
     }
-    owner
+    head
 }
 
-async fn owner(client: &Client, lock: &str) -> Result<Owner, Fault> {
-    let row = client
-        .query_typed_opt(&format!("SELECT * FROM xmpp_store {lock}"), &[])
-        .await?;
+async fn head(client: &Client, lock: &str) -> Result<Head, Fault> {
+    let select = format!(
+        "SELECT *, {} AS has_upgrade FROM xmpp_store {lock}",
+        schema::HAS_UPGRADE
+    );
+    let row = client.query_typed_opt(&select, &[]).await?;
     let row = row.ok_or_else(schema::incomplete)?;
     let version: i32 = row.try_get("version")?;
     if version > schema::VERSION {
         return Err(Error::TooNew(version.cast_unsigned()).into());
+    }
+    let is_upgraded = version == schema::VERSION;
+    if is_upgraded && !row.try_get::<_, bool>("has_upgrade")? {
+        return Err(schema::incomplete().into());
     }
     // A dump that was loaded into existing tables has brought its rows, but not its owner.
     let any_row = "SELECT number FROM xmpp_rows ORDER BY number LIMIT 1";
     if unsigned(&row, "epoch")? == 0 && client.query_typed_opt(any_row, &[]).await?.is_some() {
         return Err(schema::incomplete().into());
     }
-    Ok(Owner {
+    let owner = Owner {
         cluster: row.try_get("cluster")?,
         epoch: unsigned(&row, "epoch")?,
         cursor: unsigned(&row, "cursor")?,
-    })
+    };
+    Ok(Head { owner, is_upgraded })
 }
 
 async fn set_owner(client: &Client, cluster: &str, epoch: u64, cursor: u64) -> Result<(), Fault> {
@@ -222,15 +242,17 @@ impl Database for Postgresql {
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
         let epoch = self.epochs.last().map_or(0, |it| it.id);
-        let step = async |client: &Client, owner: Owner| -> Result<Option<u64>, Fault> {
+        let step = async |client: &Client, head: Head| -> Result<Option<u64>, Fault> {
+            let Head { owner, is_upgraded } = head;
             let cursor = self.cursor_of(&owner)?;
             if cursor < batch.after {
                 return Err(Error::Gap(cursor).into());
             }
-            if cursor < owner.cursor && writing::drop_after(client, cursor).await? {
+            if cursor < owner.cursor && writing::drop_after(client, cursor, is_upgraded).await? {
                 return Ok(None);
             }
-            writing::insert(client, batch.records.iter().filter(|it| it.number > cursor)).await?;
+            let records = batch.records.iter().filter(|it| it.number > cursor);
+            writing::insert(client, records, is_upgraded).await?;
             let cursor = cursor.max(batch.through);
             set_owner(client, &self.cluster, epoch, cursor).await?;
             Ok(Some(cursor))
@@ -252,14 +274,14 @@ impl Database for Postgresql {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, Error> {
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor| {
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, _| {
             reading::query(client, query, cursor).await
         })
     }
 
     fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
         // Another host, or a restored database, can be behind what this node has seen before.
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor| {
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, _| {
             if cursor < unwritten.through {
                 return Ok(Err(Error::Gap(cursor)));
             }
@@ -270,7 +292,7 @@ impl Database for Postgresql {
     fn collections(&self) -> Result<Vec<Collection>, Error> {
         let (mut all, mut after) = (Vec::new(), -1);
         loop {
-            let page = self.reading((CALL, CALL), async |client, _| {
+            let page = self.reading((CALL, CALL), async |client, _, _| {
                 reading::collections(client, after).await
             })?;
             let Some((last, _)) = page.last() else {
@@ -282,7 +304,7 @@ impl Database for Postgresql {
     }
 
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
-        self.reading((CALL, CALL), async |client, cursor| {
+        self.reading((CALL, CALL), async |client, cursor, _| {
             reading::read(client, after, through.min(cursor).max(after)).await
         })
     }
@@ -297,10 +319,28 @@ impl Database for Postgresql {
             }
         })?;
         Ok(is_pending
-            && self.writing((Tables::Leave, "COMMIT"), async |client, owner| {
-                // An erasure that a recovery has lost must not be carried out.
-                Ok(self.cursor_of(&owner)? < owner.cursor || writing::purge(client).await?)
-            })?)
+            && self.writing(
+                (Tables::Leave, "COMMIT"),
+                async |client, Head { owner, .. }| {
+                    // An erasure that a recovery has lost must not be carried out.
+                    Ok(self.cursor_of(&owner)? < owner.cursor || writing::purge(client).await?)
+                },
+            )?)
+    }
+
+    fn index(&self) -> Result<bool, Error> {
+        self.writing((Tables::Leave, "COMMIT"), async |client, head| {
+            // A database without a store may be waiting for its dump.
+            if self.cursor_of(&head.owner)? < head.owner.cursor || head.owner.epoch == 0 {
+                return Ok(false);
+            }
+            if !head.is_upgraded {
+                // An administrator who dropped an earlier store may have missed these tables.
+                client.batch_execute(schema::DOWNGRADE).await?;
+                client.batch_execute(schema::UPGRADE).await?;
+            }
+            Ok(false)
+        })
     }
 
     fn bytes(&self) -> Result<u64, Error> {
@@ -329,7 +369,7 @@ impl Shared for Postgresql {
 
     fn owner(&self) -> Result<Owner, Error> {
         // This tries the right to make the tables, and leaves none in the way of a dump.
-        self.writing((Tables::Make, "ROLLBACK"), async |client, owner| {
+        self.writing((Tables::Make, "ROLLBACK"), async |client, Head { owner, .. }| {
             let rights = "DELETE FROM xmpp_rows WHERE false; UPDATE xmpp_erasures SET pending = false WHERE false";
             client.batch_execute(rights).await?;
             Ok(owner)
@@ -337,14 +377,18 @@ impl Shared for Postgresql {
     }
 
     fn release(&self) -> Result<(), Error> {
-        self.writing((Tables::Leave, "COMMIT"), async |client, owner| {
-            if self.epochs.iter().any(|it| it.id == owner.epoch) {
-                client
-                    .batch_execute("TRUNCATE xmpp_rows, xmpp_erasures")
-                    .await?;
-                set_owner(client, "", 0, 0).await?;
-            }
-            Ok(())
-        })
+        self.writing(
+            (Tables::Leave, "COMMIT"),
+            async |client, Head { owner, .. }| {
+                if self.epochs.iter().any(|it| it.id == owner.epoch) {
+                    client
+                        .batch_execute("TRUNCATE xmpp_rows, xmpp_erasures")
+                        .await?;
+                    client.batch_execute(schema::DOWNGRADE).await?;
+                    set_owner(client, "", 0, 0).await?;
+                }
+                Ok(())
+            },
+        )
     }
 }

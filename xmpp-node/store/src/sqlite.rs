@@ -22,8 +22,8 @@ use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowI
 
 use crate::{Batch, Database, Error, QUERY_TIME};
 
-/// The version of the schema. A later one may only add to it, since the previous release must open the file during an update.
-const VERSION: u32 = 1;
+/// The latest version of the schema. A new file has version 1, which the previous release can open, until [`Database::index`] upgrades it.
+const VERSION: u32 = 2;
 const SCHEMA: &str = "
     CREATE TABLE store (cluster TEXT NOT NULL, cursor INTEGER NOT NULL) STRICT;
     CREATE TABLE rows (number INTEGER PRIMARY KEY, collection INTEGER NOT NULL, time INTEGER NOT NULL, tag INTEGER NOT NULL,
@@ -34,6 +34,11 @@ const SCHEMA: &str = "
     CREATE TABLE pending_collections (collection INTEGER PRIMARY KEY, number INTEGER NOT NULL) STRICT;
     CREATE TABLE pending_times (number INTEGER PRIMARY KEY, content INTEGER NOT NULL, time INTEGER NOT NULL,
         position INTEGER NOT NULL) STRICT;";
+/// What version 2 adds. All of it begins empty, so the upgrade takes constant time.
+const UPGRADE: &str = "
+    CREATE TABLE latest_erasures (collection INTEGER NOT NULL, time INTEGER NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL,
+        number INTEGER NOT NULL, PRIMARY KEY (collection, time, first, last)) STRICT, WITHOUT ROWID;
+    PRAGMA user_version = 2;";
 /// The bits of a key that hold the number of a collection. Its content is above them, so that an expiry visits only that content.
 const NUMBER_BITS: u32 = 60;
 /// How long the writer waits for readers, unless the WAL is too large.
@@ -86,7 +91,7 @@ impl Sqlite {
             Err(error) => return Err(error.into()),
         }
         let mut connection = connect(&path, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
-        let version: u32 = connection.pragma_query_value(None, "user_version", |it| it.get(0))?;
+        let version = version(&connection)?;
         if version > VERSION {
             return Err(Error::TooNew(version));
         }
@@ -101,7 +106,7 @@ impl Sqlite {
             let transaction = connection.transaction()?;
             transaction.execute_batch(SCHEMA)?;
             transaction.execute("INSERT INTO store VALUES (?, 0)", [cluster])?;
-            transaction.pragma_update(None, "user_version", VERSION)?;
+            transaction.pragma_update(None, "user_version", 1)?;
             transaction.commit()?;
         }
         let owner: String =
@@ -203,6 +208,10 @@ impl Database for Sqlite {
         lock(&self.writer).compact(may_begin)
     }
 
+    fn index(&self) -> Result<bool, Error> {
+        lock(&self.writer).index()
+    }
+
     fn bytes(&self) -> Result<u64, Error> {
         let wal = fs::metadata(self.wal()).map_or(0, |it| it.len());
         Ok(fs::metadata(&self.path)?.len() + wal)
@@ -212,10 +221,19 @@ impl Database for Sqlite {
 fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
     let connection = Connection::open_with_flags(path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
     connection.busy_timeout(BUSY)?;
-    connection.set_prepared_statement_cache_capacity(32);
+    connection.set_prepared_statement_cache_capacity(64);
     // A temporary file would have texts outside of the directory.
     connection.pragma_update(None, "temp_store", "MEMORY")?;
     Ok(connection)
+}
+
+fn version(connection: &Connection) -> rusqlite::Result<u32> {
+    let mut statement = connection.prepare_cached("PRAGMA user_version")?;
+    statement.query_row([], |it| it.get(0))
+}
+
+fn is_upgraded(connection: &Connection) -> rusqlite::Result<bool> {
+    Ok(version(connection)? == VERSION)
 }
 
 fn cursor(connection: &Connection) -> Result<u64, Error> {

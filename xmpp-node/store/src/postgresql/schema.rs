@@ -6,8 +6,8 @@ use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, 
 use super::connection::Fault;
 use crate::Error;
 
-/// The version of the tables.
-pub(super) const VERSION: i32 = 1;
+/// The latest version of the tables. New ones have version 1, which the previous release can use, until they are upgraded.
+pub(super) const VERSION: i32 = 2;
 
 /// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is *pending* while rows that it hides may
 /// exist. The low scale factor lets autovacuum reach erased rows early.
@@ -26,6 +26,18 @@ const TABLES: &str = "
         last_tag bigint NOT NULL, content smallint NOT NULL, kind smallint NOT NULL, pending boolean NOT NULL);
     CREATE INDEX IF NOT EXISTS xmpp_erasures_pending ON xmpp_erasures (kind, collection) WHERE pending;
     INSERT INTO xmpp_store VALUES (true, 1, '', 0, 0) ON CONFLICT DO NOTHING";
+
+/// What version 2 adds. All of it begins empty, so the upgrade takes constant time.
+pub(super) const UPGRADE: &str = "
+    CREATE TABLE xmpp_latest_erasures (
+        collection bigint, time bigint, tag bigint, last_tag bigint, number bigint NOT NULL,
+        PRIMARY KEY (collection, time, tag, last_tag));
+    UPDATE xmpp_store SET version = 2";
+/// Removes what version 2 adds, if it exists.
+pub(super) const DOWNGRADE: &str =
+    "DROP TABLE IF EXISTS xmpp_latest_erasures; UPDATE xmpp_store SET version = 1";
+/// Whether the tables of version 2 have their primary keys: see [`PRESENT`].
+pub(super) const HAS_UPGRADE: &str = "(SELECT count(*) = 1 FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_latest_erasures')::oid))";
 
 /// Counts the tables, and the primary keys of those with rows. A dump makes a key after it has loaded that table, also with several jobs.
 const PRESENT: &str = "SELECT num_nonnulls(to_regclass('xmpp_store'), to_regclass('xmpp_rows'), to_regclass('xmpp_erasures')),

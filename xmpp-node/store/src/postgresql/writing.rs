@@ -35,6 +35,7 @@ impl Columns {
 pub(super) async fn insert(
     client: &Client,
     records: impl Iterator<Item = &Record>,
+    is_upgraded: bool,
 ) -> Result<(), Fault> {
     let (mut rows, mut peers, mut data) = (Columns::default(), Vec::new(), Vec::new());
     let (mut erasures, mut last_tags, mut kinds) = (Columns::default(), Vec::new(), Vec::new());
@@ -97,15 +98,52 @@ pub(super) async fn insert(
             )
             .await?;
     }
+    if is_upgraded && kinds.contains(&ERASE) {
+        supersede(client, &erasures.numbers).await?;
+    }
+    Ok(())
+}
+
+/// Of these erasures of single rows and the previous ones of the same ids, keeps only the last, which erases all that the others did.
+async fn supersede(client: &Client, numbers: &[i64]) -> Result<(), Fault> {
+    let statement = "
+        WITH latest AS (
+            SELECT collection, time, tag, last_tag, max(number) AS number, array_agg(number) AS numbers FROM xmpp_erasures
+            WHERE number = ANY ($1) AND kind = 0 GROUP BY 1, 2, 3, 4),
+        noted AS (
+            INSERT INTO xmpp_latest_erasures SELECT collection, time, tag, last_tag, number FROM latest
+            ON CONFLICT (collection, time, tag, last_tag) DO UPDATE SET number = excluded.number)
+        DELETE FROM xmpp_erasures WHERE number = ANY (ARRAY (
+            SELECT unnest(array_remove(numbers, number) || ARRAY (
+                SELECT p.number FROM xmpp_latest_erasures p
+                WHERE (p.collection, p.time, p.tag, p.last_tag) = (l.collection, l.time, l.tag, l.last_tag)))
+            FROM latest l))";
+    client
+        .execute_typed(statement, &[(&numbers, Type::INT8_ARRAY)])
+        .await?;
     Ok(())
 }
 
 /// Deletes some of the records above a number. Returns whether there may be more.
-pub(super) async fn drop_after(client: &Client, number: u64) -> Result<bool, Fault> {
+pub(super) async fn drop_after(
+    client: &Client,
+    number: u64,
+    is_upgraded: bool,
+) -> Result<bool, Fault> {
+    if is_upgraded {
+        // Other records will get these numbers.
+        let forget = format!(
+            "DELETE FROM xmpp_latest_erasures p USING (SELECT * FROM xmpp_erasures WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}) e
+             WHERE (p.collection, p.time, p.tag, p.last_tag, p.number) = (e.collection, e.time, e.tag, e.last_tag, e.number)"
+        );
+        client
+            .execute_typed(&forget, &[(&signed(number), Type::INT8)])
+            .await?;
+    }
     let mut deleted = 0;
     for table in ["xmpp_rows", "xmpp_erasures"] {
         let delete = format!(
-            "DELETE FROM {table} WHERE number = ANY (ARRAY (SELECT number FROM {table} WHERE number > $1 LIMIT {PURGED_ROWS}))"
+            "DELETE FROM {table} WHERE number = ANY (ARRAY (SELECT number FROM {table} WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}))"
         );
         deleted += client
             .execute_typed(&delete, &[(&signed(number), Type::INT8)])

@@ -54,10 +54,10 @@ fn a_file_keeps_its_cluster_its_rows_and_its_pending_erasures() {
     );
     lock(&database.writer)
         .connection
-        .pragma_update(None, "user_version", 2)
+        .pragma_update(None, "user_version", 3)
         .expect("set");
     drop(database);
-    assert_eq!(open("one").err(), Some(Error::TooNew(2)));
+    assert_eq!(open("one").err(), Some(Error::TooNew(3)));
 }
 
 #[test]
@@ -290,4 +290,31 @@ fn packing_frees_the_space_of_rows_between_others() {
     assert!(packed < full / 100 * 85, "{packed} of {full}");
     assert_eq!(database.query(&query), page);
     assert_eq!(count(&database, 2), Some(6000));
+}
+
+#[test]
+fn updates_of_an_item_take_no_space_and_force_no_checkpoint() {
+    let (_directory, database) = new();
+    let update = |_| {
+        let erasure = Change::erase(collection(1), RowId { time: 0, tag: 7 });
+        append(&database, [erasure, put(1, 0, 7, "marker")]);
+    };
+    let pages = || {
+        let writer = lock(&database.writer);
+        (writer.connection).pragma_query_value(None, "page_count", |it| it.get::<_, u32>(0))
+    };
+    let wal = || fs::metadata(database.wal()).expect("a WAL").len();
+    suite::index(&database);
+    update(0);
+    purge(&database);
+    let before = pages();
+    (0..500).for_each(update);
+    purge(&database);
+    assert!(pages() == before && wal() > 0);
+    append(
+        &database,
+        [Change::erase(collection(1), RowId { time: 0, tag: 7 })],
+    );
+    purge(&database);
+    assert_eq!(wal(), 0);
 }

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension as _, Statement, TransactionBehavior, params};
-use xmpp_core::modules::store::{Change, Collection, Record, Row};
+use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 
-use super::{BUSY, NUMBER_BITS, Writer, checksum, content_key, cursor, key, signed, tag_key};
+use super::{
+    BUSY, NUMBER_BITS, UPGRADE, Writer, checksum, content_key, cursor, is_upgraded, key, signed,
+    tag_key,
+};
 use crate::{Batch, Error};
 
 /// The kinds of erasures.
@@ -37,16 +40,21 @@ impl Writer {
             return Ok(old);
         }
         let mut statement = transaction.prepare_cached(INSERT)?;
-        for record in batch
+        let is_upgraded = is_upgraded(&transaction)?;
+        let mut records = batch
             .records
             .iter()
             .filter(|it| (old + 1..=batch.through).contains(&it.number))
-        {
+            .peekable();
+        while let Some(record) = records.next() {
             if let Change::Put(collection, row) = &record.change {
                 insert(&mut statement, record.number, *collection, row)?;
             } else {
-                self.has_remains = true;
+                self.has_remains |= !records.peek().is_some_and(|next| is_update(record, next));
                 let note = erase(&transaction, record)?;
+                if is_upgraded && note[1] == ROWS {
+                    supersede(&transaction, note)?;
+                }
                 transaction
                     .prepare_cached("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?)")?
                     .execute(note)?;
@@ -58,6 +66,17 @@ impl Writer {
             .execute([signed(batch.through)])?;
         transaction.commit()?;
         Ok(batch.through)
+    }
+
+    pub(super) fn index(&mut self) -> Result<bool, Error> {
+        let transaction = self
+            .connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        if !is_upgraded(&transaction)? {
+            transaction.execute_batch(UPGRADE)?;
+        }
+        transaction.commit()?;
+        Ok(false)
     }
 
     pub(super) fn erase_ahead(&mut self, erasures: &[Record]) -> Result<(), Error> {
@@ -195,6 +214,26 @@ fn insert(
         row.peer,
         data
     ])?;
+    Ok(())
+}
+
+/// Whether two records give an item, such as a read marker, a new value. That is frequent, and the old value is not worth a checkpoint.
+fn is_update(erasure: &Record, next: &Record) -> bool {
+    matches!(&next.change, Change::Put(of, row) if of.content == Content::Items && erasure.change == Change::erase(*of, row.id))
+}
+
+/// Deletes the previous erasure of the same ids, since this one erases all that it did.
+fn supersede(connection: &Connection, note: [i64; 6]) -> Result<(), Error> {
+    let [number, _, key, time, first, last] = note;
+    connection
+        .prepare_cached(
+            "DELETE FROM erasures WHERE number =
+                (SELECT number FROM latest_erasures WHERE collection = ? AND time = ? AND first = ? AND last = ?)",
+        )?
+        .execute([key, time, first, last])?;
+    connection
+        .prepare_cached("INSERT OR REPLACE INTO latest_erasures VALUES (?, ?, ?, ?, ?)")?
+        .execute([key, time, first, last, number])?;
     Ok(())
 }
 

@@ -68,6 +68,18 @@ impl From<Failure> for StanzaCondition {
     }
 }
 
+impl Row {
+    /// The text in which [`Query::words`] are searched: the body of the message, in lower case.
+    #[must_use]
+    pub fn searched_text(&self) -> String {
+        str::from_utf8(&self.data.0)
+            .ok()
+            .and_then(|it| text_at(it, &["body"]))
+            .unwrap_or_default()
+            .to_lowercase()
+    }
+}
+
 impl Query {
     /// Asks for the first page of a whole collection.
     #[must_use]
@@ -96,11 +108,7 @@ impl Query {
                     .is_some_and(|(bare, _)| bare == wanted)
         };
         let has_words = || {
-            let body = str::from_utf8(&row.data.0)
-                .ok()
-                .and_then(|it| text_at(it, &["body"]))
-                .unwrap_or_default()
-                .to_lowercase();
+            let body = row.searched_text();
             self.words
                 .iter()
                 .all(|word| body.contains(&word.to_lowercase()))

@@ -1,0 +1,103 @@
+//! Schedules [`xmpp_store::Database::index`] between the writes to a database.
+//!
+//! Below level 6 it never runs, so the previous release can still use the database. Queries are correct without the index, so a failure
+//! only postpones the work.
+//!
+//! Bounds: indexing takes at most half of the time.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
+use tracing::{info, warn};
+use xmpp_core::router::Level;
+use xmpp_store::Error;
+
+use crate::store::Store;
+
+/// The minimum time between the end of one run and the next.
+const PERIOD: Duration = Duration::from_secs(1);
+/// The pause after a failure, and between two checks of the level.
+const RETRY: Duration = Duration::from_secs(10);
+/// A run that takes longer is logged.
+const LONG: Duration = Duration::from_secs(30);
+
+/// See the module documentation.
+pub(in crate::store) struct Indexing {
+    /// The earliest time of the next step.
+    next: Instant,
+    has_work: bool,
+    /// When the current run began.
+    since: Option<Instant>,
+    /// What the log last said, until a run ends.
+    logged: Option<Logged>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Logged {
+    Running,
+    Paused,
+}
+
+impl Indexing {
+    pub(in crate::store) fn new() -> Self {
+        Self {
+            next: Instant::now(),
+            has_work: true,
+            since: None,
+            logged: None,
+        }
+    }
+
+    /// Notes that rows were added or deleted.
+    pub(in crate::store) const fn note_change(&mut self) {
+        self.has_work = true;
+    }
+
+    /// Waits until a step is due.
+    pub(in crate::store) async fn due(&self) {
+        match self.has_work {
+            true => sleep_until(self.next).await,
+            false => std::future::pending().await,
+        }
+    }
+
+    /// Runs `step` if it is due. Returns its error, which is already logged.
+    pub(in crate::store) async fn run(
+        &mut self,
+        store: &Store,
+        step: impl Future<Output = Result<bool, Error>>,
+    ) -> Option<Error> {
+        let began = Instant::now();
+        if !self.has_work || began < self.next {
+            return None;
+        }
+        if store.applied.router().level() < Level::V0_4 {
+            self.next = began + RETRY;
+            return None;
+        }
+        let result = step.await;
+        let now = Instant::now();
+        match &result {
+            Ok(true) => {
+                self.next = now + (now - began);
+                let is_long = now - *self.since.get_or_insert(began) >= LONG;
+                if is_long && self.logged.replace(Logged::Running) != Some(Logged::Running) {
+                    info!("indexing the archives; some queries are slower until this is complete");
+                }
+            }
+            Ok(false) => {
+                (self.next, self.has_work, self.since) = (now + PERIOD, false, None);
+                if self.logged.take().is_some() {
+                    info!("the archives are indexed");
+                }
+            }
+            Err(error) => {
+                (self.next, self.since) = (now + RETRY, None);
+                if self.logged.replace(Logged::Paused) != Some(Logged::Paused) {
+                    warn!(%error, "indexing of the archives is paused; some queries are slower until it resumes");
+                }
+            }
+        }
+        result.err()
+    }
+}
