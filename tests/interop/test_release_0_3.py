@@ -1,6 +1,7 @@
 """What users have from release 0.3.0, on SQLite and on PostgreSQL: its data opens whole, and its clusters upgrade and go back."""
 
 import json
+import sqlite3
 import subprocess
 import time
 from collections.abc import Iterator
@@ -192,6 +193,14 @@ def test_a_cluster_upgrades_under_traffic_goes_back_and_raises_its_level(backend
             wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
             traffic.goes_on()
         assert_nothing_is_lost(newest, cluster.nodes[2])
+
+        def is_store_upgraded() -> bool:
+            if server:
+                return server.sql("SELECT version FROM xmpp_store", "chat") == "2"
+            with closing(sqlite3.connect(f"file:{first.directory}/data/store/store.sqlite?mode=ro", uri=True)) as store:
+                return store.execute("PRAGMA user_version").fetchone() == (2,)
+
+        wait_until(is_store_upgraded, "the store has the schema of the new level", 30)
 
         # From now on the release refuses the data, and leaves it intact.
         cluster.write_snapshots([first])

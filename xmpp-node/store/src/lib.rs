@@ -4,6 +4,7 @@
 //! [`Database::read`] can bring a copy of any age up to date. From schema version 2 on, an erasure of single rows replaces an earlier one of
 //! the same ids, so a row that is erased and added again any number of times takes constant space.
 
+mod index;
 #[cfg(feature = "postgresql")]
 mod postgresql;
 mod shared;
@@ -14,7 +15,9 @@ mod suite;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::{Answer, Collection, Failure, Page, Query, Record};
+use xmpp_core::modules::store::{
+    Answer, Collection, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row,
+};
 
 pub use self::shared::{Epoch, Found, Owner, Shared, postgresql};
 pub use self::sqlite::Sqlite;
@@ -52,7 +55,7 @@ pub trait Database: Send + Sync {
     /// Makes all that was written survive a power cut, and returns the cursor that does.
     fn sync(&self) -> Result<u64, Error>;
 
-    /// Answers a query. After [`QUERY_TIME`], it answers with [`cut_short`].
+    /// Answers a query. After [`QUERY_TIME`], it answers with the rows that it has found, or with [`Failure::Unavailable`].
     fn query(&self, query: &Query) -> Result<Answer, Error>;
 
     /// Answers a query as if this batch had been written, and changes nothing. The batch needs only the records that affect the collection.
@@ -75,7 +78,7 @@ pub trait Database: Send + Sync {
     /// earlier, but advances if it can: the next call continues after [`Batch::through`].
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error>;
 
-    /// Removes a few of the erased rows for good. Returns whether it should be called again; if not, their text is gone.
+    /// Removes a few of the erased rows for good. Returns whether it should be called again; if not, their text is gone, also from the index.
     fn purge(&self) -> Result<bool, Error>;
 
     /// Packs a few rows closer together, to free the space of rows that were erased between them. Returns whether it should be called again.
@@ -132,17 +135,59 @@ pub enum Error {
     Failed(String),
 }
 
-/// The answer of a query that has run out of time with this page. The client can continue after its rows, if it has any.
-///
-/// # Errors
-/// [`Failure::Unavailable`] if rows were wanted, and none was found.
-pub fn cut_short(query: &Query, page: Page) -> Answer {
-    if query.limit > 0 && page.rows.is_empty() {
-        return Err(Failure::Unavailable);
+/// Gathers the rows that a query selects, in its direction: one more than its page takes, or only their number.
+struct Selection<'a> {
+    query: &'a Query,
+    rows: Vec<Row>,
+    bytes: usize,
+    count: u64,
+}
+
+impl<'a> Selection<'a> {
+    const fn new(query: &'a Query) -> Self {
+        Self {
+            query,
+            rows: Vec::new(),
+            bytes: 0,
+            count: 0,
+        }
     }
-    Ok(Page {
-        rows: page.rows,
-        is_complete: false,
-        count: None,
-    })
+
+    /// Takes a row if it matches. Returns whether more are needed.
+    fn offer(&mut self, row: Row) -> bool {
+        if !self.query.matches(&row) {
+            return true;
+        }
+        self.count += 1;
+        if self.query.limit == 0 {
+            return true;
+        }
+        let fits = self.count <= self.query.limit.min(PAGE_ROWS).into() && self.bytes < PAGE_BYTES;
+        self.bytes += row.data.0.len();
+        self.rows.push(row);
+        fits
+    }
+
+    fn page(self) -> Page {
+        match self.query.limit {
+            0 => Page {
+                rows: Vec::new(),
+                is_complete: self.count == 0,
+                count: Some(self.count),
+            },
+            _ => self.query.page(self.rows),
+        }
+    }
+
+    /// The answer of a query that has run out of time. The client can continue after its rows, if it has any.
+    fn cut_short(self) -> Answer {
+        if self.query.limit > 0 && self.rows.is_empty() {
+            return Err(Failure::Unavailable);
+        }
+        Ok(Page {
+            rows: self.query.page(self.rows).rows,
+            is_complete: false,
+            count: None,
+        })
+    }
 }

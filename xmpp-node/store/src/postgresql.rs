@@ -6,8 +6,10 @@
 //!
 //! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is silent for 5 s.
 
+mod candidates;
 mod connection;
 mod hosts;
+mod indexing;
 mod reading;
 mod schema;
 #[cfg(test)]
@@ -274,18 +276,20 @@ impl Database for Postgresql {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, Error> {
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, _| {
-            reading::query(client, query, cursor).await
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, is_upgraded| {
+            reading::query(client, query, cursor, is_upgraded).await
         })
     }
 
     fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
         // Another host, or a restored database, can be behind what this node has seen before.
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, _| {
+        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, is_upgraded| {
             if cursor < unwritten.through {
                 return Ok(Err(Error::Gap(cursor)));
             }
-            reading::query(client, query, cursor).await.map(Ok)
+            reading::query(client, query, cursor, is_upgraded)
+                .await
+                .map(Ok)
         })?
     }
 
@@ -321,14 +325,26 @@ impl Database for Postgresql {
         Ok(is_pending
             && self.writing(
                 (Tables::Leave, "COMMIT"),
-                async |client, Head { owner, .. }| {
+                async |client, Head { owner, is_upgraded }| {
                     // An erasure that a recovery has lost must not be carried out.
-                    Ok(self.cursor_of(&owner)? < owner.cursor || writing::purge(client).await?)
+                    Ok(self.cursor_of(&owner)? < owner.cursor
+                        || writing::purge(client, is_upgraded).await?)
                 },
             )?)
     }
 
     fn index(&self) -> Result<bool, Error> {
+        let is_due = self.pool.call(LOOKUP, async |client| {
+            let due = "SELECT FROM xmpp_store
+                WHERE version = 1 OR EXISTS (SELECT FROM xmpp_unindexed WHERE due) OR EXISTS (SELECT FROM xmpp_migration)";
+            match client.query_typed_opt(due, &[]).await {
+                Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => Ok(true),
+                found => Ok(found?.is_some()),
+            }
+        })?;
+        if !is_due {
+            return Ok(false);
+        }
         self.writing((Tables::Leave, "COMMIT"), async |client, head| {
             // A database without a store may be waiting for its dump.
             if self.cursor_of(&head.owner)? < head.owner.cursor || head.owner.epoch == 0 {
@@ -339,13 +355,14 @@ impl Database for Postgresql {
                 client.batch_execute(schema::DOWNGRADE).await?;
                 client.batch_execute(schema::UPGRADE).await?;
             }
-            Ok(false)
+            indexing::step(client).await
         })
     }
 
     fn bytes(&self) -> Result<u64, Error> {
         self.pool.call(LOOKUP, async |client| {
-            let size = "SELECT coalesce(pg_total_relation_size(to_regclass('xmpp_rows')) + pg_total_relation_size(to_regclass('xmpp_erasures')), 0) AS bytes";
+            let size = "SELECT coalesce(sum(pg_total_relation_size(to_regclass(name))), 0)::bigint AS bytes
+                FROM unnest(ARRAY ['xmpp_rows', 'xmpp_erasures', 'xmpp_latest_erasures', 'xmpp_blocks']) name";
             unsigned(&client.query_typed_one(size, &[]).await?, "bytes")
         })
     }

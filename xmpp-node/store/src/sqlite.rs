@@ -1,10 +1,12 @@
 //! The embedded store: one file of SQLite in WAL mode, with one connection that writes and a few that read.
 //!
-//! - Rows have one index, since each further one would double what is written. A page, an id and a time are all found through it.
+//! - Rows have one B-tree index, since each further one would double what is written. A page, an id and a time are all found through it.
+//! - Peers, words and the ids of imported messages are found through FTS5: see [`indexing`].
 //! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and [`Database::purge`] deletes them.
 //! - SQLite does not notice changed bytes within a value, so each row has a checksum. Damage thus reaches no client and no other member.
 //! - Opening reads the schema and one row, whatever the size of the file.
 
+mod indexing;
 mod reading;
 #[cfg(test)]
 mod tests;
@@ -38,6 +40,13 @@ const SCHEMA: &str = "
 const UPGRADE: &str = "
     CREATE TABLE latest_erasures (collection INTEGER NOT NULL, time INTEGER NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL,
         number INTEGER NOT NULL, PRIMARY KEY (collection, time, first, last)) STRICT, WITHOUT ROWID;
+    CREATE TABLE blocks (collection INTEGER NOT NULL, time INTEGER NOT NULL, number INTEGER NOT NULL, after_time INTEGER NOT NULL,
+        after_number INTEGER NOT NULL, shard INTEGER NOT NULL, document INTEGER,
+        PRIMARY KEY (collection, time, number)) STRICT, WITHOUT ROWID;
+    CREATE TABLE stale_documents (document INTEGER PRIMARY KEY, collection INTEGER NOT NULL, shard INTEGER NOT NULL) STRICT;
+    CREATE TABLE unindexed (collection INTEGER PRIMARY KEY) STRICT;
+    CREATE TABLE indexing (last_document INTEGER NOT NULL, next_collection INTEGER) STRICT;
+    INSERT INTO indexing VALUES (0, 0);
     PRAGMA user_version = 2;";
 /// The bits of a key that hold the number of a collection. Its content is above them, so that an expiry visits only that content.
 const NUMBER_BITS: u32 = 60;

@@ -1,5 +1,7 @@
 //! What each database must do. The tests of a database call [`run`] with a function that makes an empty one.
 
+pub(crate) mod archives;
+
 use fastrand::Rng;
 use xmpp_core::modules::store::{
     Change, Collection, Content, Data, Failure, Model, PAGE_BYTES, Query, Record, Row, RowId,
@@ -30,6 +32,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
+        archives::indexed_queries_equal_the_model(seed, &*new());
     }
 }
 
@@ -291,6 +294,7 @@ fn a_database_and_its_copy_equal_the_model(
         match history.random.u8(..6) {
             0 => drop(database.purge().expect("purged")),
             1 => drop(copy.purge().expect("purged")),
+            3 => drop(database.index().expect("indexed")),
             2 => drop(follow(history.random.u64(..=model.cursor))),
             _ => {}
         }

@@ -7,25 +7,22 @@ use std::time::Instant;
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
-use xmpp_core::modules::store::{
-    Answer, Collection, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row, RowId,
-};
+use xmpp_core::modules::store::{Answer, Collection, Failure, PAGE_ROWS, Query, Record, RowId};
 
+use super::candidates::{Candidates, Part};
 use super::connection::Fault;
-use super::schema::{self, VISIBLE, signed, tag, unsigned};
-use crate::{BATCH_BYTES, Batch, QUERY_TIME, cut_short};
+use super::schema::{self, VISIBLE, signed, tag, unsigned, within};
+use crate::index::{Place, Range, Term};
+use crate::{BATCH_BYTES, Batch, QUERY_TIME, Selection};
 
 const ROWS: usize = 2000;
 
-/// The place of a row in its collection: its time and its number.
-type Place = (i64, i64);
-
-/// A statement for the first visible rows that fulfil a condition, within the bounds.
-fn bounded(condition: &str, order: &str, rows: usize) -> String {
+/// A statement for the first rows that fulfil a condition, within the bounds.
+pub(super) fn bounded(condition: &str, order: &str, rows: usize) -> String {
     format!(
         "SELECT * FROM (
             SELECT *, sum(octet_length(data)) OVER (ORDER BY {order} ROWS UNBOUNDED PRECEDING) AS bytes
-            FROM (SELECT * FROM xmpp_rows r WHERE {condition} AND {VISIBLE} ORDER BY {order} LIMIT {rows}) r) r
+            FROM (SELECT * FROM xmpp_rows r WHERE {condition} ORDER BY {order} LIMIT {rows}) r) r
          WHERE bytes - octet_length(data) < {BATCH_BYTES} ORDER BY {order}"
     )
 }
@@ -48,7 +45,11 @@ pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Resul
     {
         through = through.min(unsigned(&last, "number")?);
     }
-    let rows = bounded("number > $1 AND number <= $2", "number", ROWS);
+    let rows = bounded(
+        &format!("number > $1 AND number <= $2 AND {VISIBLE}"),
+        "number",
+        ROWS,
+    );
     let erasures = format!(
         "SELECT *, 0::bigint AS bytes FROM xmpp_erasures WHERE number > $1 AND number <= $2 ORDER BY number LIMIT {ROWS}"
     );
@@ -119,153 +120,229 @@ pub(super) async fn collections(
 }
 
 /// Answers a query from the rows up to the cursor.
-pub(super) async fn query(client: &Client, query: &Query, cursor: u64) -> Result<Answer, Fault> {
-    let (mut rows, mut count) = (Vec::new(), 0);
-    match scan(client, query, cursor, &mut rows, &mut count).await {
-        Ok(Err(Failure::NotFound)) => Ok(Err(Failure::NotFound)),
-        Ok(Ok(())) if query.limit == 0 => Ok(Ok(Page {
-            rows,
-            is_complete: count == 0,
-            count: Some(count),
-        })),
-        Ok(Ok(())) => Ok(Ok(query.page(rows))),
-        Err(Fault::Driver(error)) if error.code() != Some(&SqlState::QUERY_CANCELED) => {
-            Err(error.into())
-        }
-        Ok(Err(Failure::Unavailable)) | Err(Fault::Driver(_)) => {
-            Ok(cut_short(query, query.page(rows)))
-        }
-        Err(fault) => Err(fault),
-    }
-}
-
-/// Gathers the selected rows in the direction of the query, one more than its page takes, or counts them.
-async fn scan(
+pub(super) async fn query(
     client: &Client,
     query: &Query,
     cursor: u64,
-    rows: &mut Vec<Row>,
-    count: &mut u64,
-) -> Result<Result<(), Failure>, Fault> {
-    let began = Instant::now();
-    let of = format!(
-        "collection = {} AND content + 0 = {} AND number + 0 <= {}",
-        signed(query.collection.number),
-        query.collection.content as i16,
-        signed(cursor)
-    );
-    let (Some(named), Some(after), Some(before)) = (
-        places(client, &of, &query.ids).await?,
-        places(client, &of, &query.after).await?,
-        places(client, &of, &query.before).await?,
-    ) else {
-        return Ok(Err(Failure::NotFound));
+    is_upgraded: bool,
+) -> Result<Answer, Fault> {
+    let mut selection = Selection::new(query);
+    let reader = Reader {
+        client,
+        collection: query.collection,
+        cursor,
+        is_upgraded,
+        end: Instant::now() + QUERY_TIME,
     };
-    let (first, last) = (
-        (signed(*query.times.start()), -1),
-        (signed(*query.times.end()), i64::MAX),
-    );
-    let mut low = after.into_iter().fold(first, Ord::max);
-    let mut high = before.into_iter().fold(last, Ord::min);
-    let peer = query.peer.as_deref().map(str::as_bytes);
-    let numbers: Vec<i64> = named.iter().map(|(_, number)| *number).collect();
-    let wanted = query.limit.min(PAGE_ROWS) as usize;
-    // Rows with known numbers are sorted, and not looked for in the order of the whole collection.
-    let time = if numbers.is_empty() {
-        "time"
-    } else {
-        "time + 0"
-    };
-    let direction = if query.backwards { "DESC" } else { "ASC" };
-    let order = &format!("{time} {direction}, number {direction}");
-    let most = if query.words.is_empty() {
-        wanted + 1
-    } else {
-        ROWS
-    };
-    loop {
-        // Only numbers are written into the statement. The plain range of times lets the index end the scan.
-        let selected = format!(
-            "{of} AND time BETWEEN {} AND {} AND (time, number) > {low:?} AND (time, number) < {high:?}
-             AND ($1 IS NULL OR peer = $1 OR (position('/'::bytea IN $1) = 0 AND position($1 || '/'::bytea IN peer) = 1))
-             AND (cardinality($2) = 0 OR number = ANY ($2))",
-            low.0, high.0
-        );
-        let given = [(&peer as _, Type::BYTEA), (&numbers as _, Type::INT8_ARRAY)];
-        if query.limit == 0 && query.words.is_empty() {
-            let counting =
-                format!("SELECT count(*) FROM xmpp_rows r WHERE {selected} AND {VISIBLE}");
-            *count = unsigned(&client.query_typed_one(&counting, &given).await?, "count")?;
-            return Ok(Ok(()));
+    match reader.select(&mut selection).await {
+        Ok(()) => Ok(Ok(selection.page())),
+        Err(Stop::NotFound) => Ok(Err(Failure::NotFound)),
+        Err(Stop::Late) => Ok(selection.cut_short()),
+        Err(Stop::Failed(fault)) => Err(fault),
+    }
+}
+
+/// Why a query has no whole page.
+enum Stop {
+    NotFound,
+    Late,
+    Failed(Fault),
+}
+
+impl From<Fault> for Stop {
+    fn from(fault: Fault) -> Self {
+        match fault {
+            Fault::Driver(error) if error.code() == Some(&SqlState::QUERY_CANCELED) => Self::Late,
+            fault => Self::Failed(fault),
         }
-        let found = client
-            .query_typed(&bounded(&selected, order, most), &given)
-            .await?;
-        for found in &found {
-            *(if query.backwards { &mut high } else { &mut low }) = place(found)?;
-            let row = schema::row(found)?;
-            if !query.matches(&row) {
-                continue;
+    }
+}
+
+impl From<tokio_postgres::Error> for Stop {
+    fn from(error: tokio_postgres::Error) -> Self {
+        Fault::from(error).into()
+    }
+}
+
+/// Reads one collection for a query. Only numbers are written into its statements.
+struct Reader<'a> {
+    client: &'a Client,
+    collection: Collection,
+    cursor: u64,
+    is_upgraded: bool,
+    end: Instant,
+}
+
+impl Reader<'_> {
+    async fn select(&self, selection: &mut Selection<'_>) -> Result<(), Stop> {
+        let query = selection.query;
+        let named = self.places(&query.ids).await?;
+        let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
+            .between(
+                &self.places(&query.after).await?,
+                &self.places(&query.before).await?,
+            );
+        let mut candidates = match named.is_empty() {
+            true => {
+                self.candidates(range, query.backwards, Term::of_query(query))
+                    .await?
             }
-            *count += 1;
-            if query.limit > 0 {
-                let bytes: usize = rows.iter().map(|it| it.data.0.len()).sum();
-                rows.push(row);
-                if rows.len() > wanted || bytes >= PAGE_BYTES {
-                    return Ok(Ok(()));
+            false => Candidates::named(named, query.backwards),
+        };
+        let peer = query.peer.as_deref().map(str::as_bytes);
+        let given = [(&peer as _, Type::BYTEA)];
+        let most = match query.limit {
+            0 => ROWS,
+            limit => limit.min(PAGE_ROWS) as usize + 1,
+        };
+        while let Some(part) = candidates.next(self.client, most).await? {
+            let (mut rest, most) = match part {
+                Part::Range(range) if query.words.is_empty() => (range, most),
+                Part::Range(range) => (range, ROWS),
+                // One more tells that none is left.
+                Part::Numbers(_) => (range, most + 1),
+            };
+            while let Some((selected, order)) = self.clauses(&part, rest, query.backwards)? {
+                let selected = format!(
+                    "{selected} AND ($1 IS NULL OR peer = $1 OR (position('/'::bytea IN $1) = 0 AND position($1 || '/'::bytea IN peer) = 1))"
+                );
+                if query.limit == 0 && query.words.is_empty() {
+                    let counting = format!("SELECT count(*) FROM xmpp_rows r WHERE {selected}");
+                    selection.count += unsigned(
+                        &self.client.query_typed_one(&counting, &given).await?,
+                        "count",
+                    )?;
+                    break;
+                }
+                let found = self
+                    .client
+                    .query_typed(&bounded(&selected, &order, most), &given)
+                    .await?;
+                for found in &found {
+                    if !selection.offer(schema::row(found)?) {
+                        return Ok(());
+                    }
+                    rest = match query.backwards {
+                        true => rest.between(&[], &[schema::place(found)?]),
+                        false => rest.between(&[schema::place(found)?], &[]),
+                    };
+                }
+                if !has_more(&found, most)? {
+                    break;
                 }
             }
         }
-        if !has_more(&found, most)? {
-            return Ok(Ok(()));
-        }
-        if began.elapsed() >= QUERY_TIME {
-            return Ok(Err(Failure::Unavailable));
-        }
+        Ok(())
     }
-}
 
-/// The places of the rows with these ids; `None` if one does not exist.
-async fn places(client: &Client, of: &str, ids: &[RowId]) -> Result<Option<Vec<Place>>, Fault> {
-    if ids.is_empty() {
-        return Ok(Some(Vec::new()));
-    }
-    let (times, tags): (Vec<_>, Vec<_>) =
-        ids.iter().map(|id| (signed(id.time), tag(id.tag))).unzip();
-    // Without times, the scan begins with the newest rows, which clients mostly ask for, and ends with the last one that is wanted.
-    let (at, order) = match ids.iter().any(|id| id.time == RowId::ANY_TIME) {
-        true => (
-            "cardinality($1) > 0",
-            format!(
-                "ORDER BY time DESC, number DESC LIMIT {}",
-                if ids.len() == 1 { 1 } else { ROWS }
-            ),
-        ),
-        false => ("time = ANY ($1)", String::new()),
-    };
-    let statement = format!(
-        "SELECT time, tag, number FROM xmpp_rows r WHERE {of} AND {at} AND tag = ANY ($2) AND {VISIBLE} {order}"
-    );
-    let found = client
-        .query_typed(
-            &statement,
-            &[(&times, Type::INT8_ARRAY), (&tags, Type::INT8_ARRAY)],
+    async fn candidates(
+        &self,
+        range: Range,
+        backwards: bool,
+        terms: Vec<Term>,
+    ) -> Result<Candidates, Fault> {
+        let terms = if self.is_upgraded { terms } else { Vec::new() };
+        Candidates::new(
+            self.client,
+            (signed(self.collection.number), range, backwards),
+            terms,
         )
-        .await?;
-    let found = found
-        .iter()
-        .map(|row| Ok((schema::row_id(row)?, place(row)?)));
-    let found = found.collect::<Result<Vec<_>, Fault>>()?;
-    let last = |id: &RowId| {
-        found
-            .iter()
-            .filter(|(row, _)| id.names(*row))
-            .map(|(_, place)| *place)
-            .max()
-    };
-    Ok(ids.iter().map(last).collect())
-}
+        .await
+    }
 
-fn place(row: &tokio_postgres::Row) -> Result<Place, Fault> {
-    Ok((row.try_get("time")?, row.try_get("number")?))
+    /// The condition for the visible rows of the collection, without its number.
+    fn visible(&self) -> String {
+        let (content, cursor) = (self.collection.content as i16, signed(self.cursor));
+        format!("content + 0 = {content} AND number + 0 <= {cursor} AND {VISIBLE}")
+    }
+
+    /// The condition and the order for the visible rows of a part that are in a range; `None` if it has none. Fails if the time is up.
+    fn clauses(
+        &self,
+        part: &Part,
+        range: Range,
+        backwards: bool,
+    ) -> Result<Option<(String, String)>, Stop> {
+        if Instant::now() >= self.end {
+            return Err(Stop::Late);
+        }
+        let collection = signed(self.collection.number);
+        let (selected, time) = match part {
+            Part::Range(_) => (
+                format!("collection = {collection} AND {}", within(range)),
+                "time",
+            ),
+            Part::Numbers(numbers) if numbers.is_empty() => return Ok(None),
+            // Rows with known numbers are sorted, and not looked for in the order of the whole collection.
+            Part::Numbers(numbers) => (
+                format!(
+                    "number = ANY (ARRAY {numbers:?}::bigint[]) AND collection + 0 = {collection}
+                     AND (time + 0, number) > {:?} AND (time + 0, number) <= {:?}",
+                    range.after, range.through
+                ),
+                "time + 0",
+            ),
+        };
+        let direction = if backwards { "DESC" } else { "ASC" };
+        let order = format!("{time} {direction}, number {direction}");
+        Ok(Some((format!("{selected} AND {}", self.visible()), order)))
+    }
+
+    /// The places of the last visible rows that these ids name.
+    async fn places(&self, ids: &[RowId]) -> Result<Vec<Place>, Stop> {
+        let (foreign, own): (Vec<RowId>, Vec<RowId>) =
+            ids.iter().partition(|id| id.time == RowId::ANY_TIME);
+        let mut places = Vec::new();
+        if !own.is_empty() {
+            let (times, tags): (Vec<_>, Vec<_>) =
+                own.iter().map(|id| (signed(id.time), tag(id.tag))).unzip();
+            let statement = format!(
+                "SELECT r.* FROM unnest($1, $2) g (time, tag), LATERAL (
+                    SELECT time, number FROM xmpp_rows r WHERE collection = {} AND time = g.time AND tag = g.tag AND {}
+                    ORDER BY number + 0 DESC LIMIT 1) r",
+                signed(self.collection.number),
+                self.visible()
+            );
+            let given = [
+                (&times as _, Type::INT8_ARRAY),
+                (&tags as _, Type::INT8_ARRAY),
+            ];
+            for row in self.client.query_typed(&statement, &given).await? {
+                places.push(schema::place(&row)?);
+            }
+        }
+        for id in foreign {
+            places.push(self.last_with(id.tag).await?);
+        }
+        match places.len() == ids.len() {
+            true => Ok(places),
+            false => Err(Stop::NotFound),
+        }
+    }
+
+    async fn last_with(&self, wanted: u64) -> Result<Place, Stop> {
+        let mut candidates = self
+            .candidates(Range::ALL, true, vec![Term::of_tag(wanted)])
+            .await?;
+        while let Some(part) = candidates.next(self.client, ROWS).await? {
+            let range = match part {
+                Part::Range(range) => range,
+                Part::Numbers(_) => Range::ALL,
+            };
+            let Some((selected, order)) = self.clauses(&part, range, true)? else {
+                continue;
+            };
+            let statement = format!(
+                "SELECT time, number FROM xmpp_rows r WHERE {selected} AND tag = $1 ORDER BY {order} LIMIT 1"
+            );
+            if let Some(row) = self
+                .client
+                .query_typed_opt(&statement, &[(&tag(wanted), Type::INT8)])
+                .await?
+            {
+                return Ok(schema::place(&row)?);
+            }
+        }
+        Err(Stop::NotFound)
+    }
 }

@@ -5,6 +5,7 @@ use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, 
 
 use super::connection::Fault;
 use crate::Error;
+use crate::index::{Place, Range};
 
 /// The latest version of the tables. New ones have version 1, which the previous release can use, until they are upgraded.
 pub(super) const VERSION: i32 = 2;
@@ -32,12 +33,22 @@ pub(super) const UPGRADE: &str = "
     CREATE TABLE xmpp_latest_erasures (
         collection bigint, time bigint, tag bigint, last_tag bigint, number bigint NOT NULL,
         PRIMARY KEY (collection, time, tag, last_tag));
+    CREATE TABLE xmpp_blocks (
+        collection bigint, time bigint, number bigint, after_time bigint NOT NULL, after_number bigint NOT NULL, shard bigint NOT NULL,
+        numbers bigint[] NOT NULL, terms tsvector NOT NULL,
+        PRIMARY KEY (collection, time, number) INCLUDE (after_time, after_number, shard))
+        WITH (autovacuum_vacuum_scale_factor = 0.01);
+    CREATE INDEX xmpp_blocks_by_terms ON xmpp_blocks USING gin (terms) WITH (fastupdate = off);
+    CREATE TABLE xmpp_unindexed (collection bigint PRIMARY KEY, tail bigint NOT NULL, due boolean NOT NULL) WITH (fillfactor = 70);
+    CREATE INDEX xmpp_unindexed_due ON xmpp_unindexed (collection) WHERE due;
+    CREATE TABLE xmpp_migration (next_collection bigint PRIMARY KEY);
+    INSERT INTO xmpp_migration VALUES (0);
     UPDATE xmpp_store SET version = 2";
 /// Removes what version 2 adds, if it exists.
-pub(super) const DOWNGRADE: &str =
-    "DROP TABLE IF EXISTS xmpp_latest_erasures; UPDATE xmpp_store SET version = 1";
+pub(super) const DOWNGRADE: &str = "DROP TABLE IF EXISTS xmpp_latest_erasures, xmpp_blocks, xmpp_unindexed, xmpp_migration; UPDATE xmpp_store SET version = 1";
 /// Whether the tables of version 2 have their primary keys: see [`PRESENT`].
-pub(super) const HAS_UPGRADE: &str = "(SELECT count(*) = 1 FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_latest_erasures')::oid))";
+pub(super) const HAS_UPGRADE: &str = "(SELECT count(*) = 4 FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_latest_erasures')::oid,
+    to_regclass('xmpp_blocks')::oid, to_regclass('xmpp_unindexed')::oid, to_regclass('xmpp_migration')::oid))";
 
 /// Counts the tables, and the primary keys of those with rows. A dump makes a key after it has loaded that table, also with several jobs.
 const PRESENT: &str = "SELECT num_nonnulls(to_regclass('xmpp_store'), to_regclass('xmpp_rows'), to_regclass('xmpp_erasures')),
@@ -112,6 +123,18 @@ pub(super) fn row_id(row: &tokio_postgres::Row) -> Result<RowId, Fault> {
         time: unsigned(row, "time")?,
         tag: unsigned(row, "tag")? ^ 1 << 63,
     })
+}
+
+pub(super) fn place(row: &tokio_postgres::Row) -> Result<Place, Fault> {
+    Ok((row.try_get("time")?, row.try_get("number")?))
+}
+
+/// The condition for the rows in a range. Its plain range of times lets the index end a scan.
+pub(super) fn within(Range { after, through }: Range) -> String {
+    format!(
+        "time BETWEEN {} AND {} AND (time, number) > {after:?} AND (time, number) <= {through:?}",
+        after.0, through.0
+    )
 }
 
 pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {

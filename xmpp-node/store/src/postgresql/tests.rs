@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::{TempDir, tempdir};
+use xmpp_core::modules::store::Change;
 
 use super::*;
-use crate::suite::{self, append, batch, count, put};
+use crate::suite::{self, append, archives, batch, count, put};
 
 /// The server refuses to run as root.
 const NOBODY: u32 = 65534;
@@ -271,5 +272,75 @@ fn a_silent_server_ends_a_call() {
     assert!(
         said.contains("/chat: no answer within 5 s") && !said.contains("hunter2"),
         "{said}"
+    );
+}
+
+/// The pages that a query fetches to return only the oldest row, counting repeated fetches.
+fn pages_to_the_oldest_row(database: &Postgresql, query: &Query) -> u64 {
+    let pages = database.reading((CALL, CALL), async |client, cursor, is_upgraded| {
+        let fetched = "SELECT sum(pg_stat_get_xact_blocks_fetched(oid))::bigint AS pages FROM pg_class WHERE oid >= 16384";
+        let before = unsigned(&client.query_typed_one(fetched, &[]).await?, "pages")?;
+        let page = reading::query(client, query, cursor, is_upgraded).await?.expect("a page");
+        assert_eq!(page.rows.iter().map(|it| it.id.time).collect::<Vec<_>>(), [0], "{query:?}");
+        Ok(unsigned(&client.query_typed_one(fetched, &[]).await?, "pages")? - before)
+    });
+    pages.expect("read")
+}
+
+#[test]
+fn an_ordinary_role_migrates_in_steps_and_old_rows_become_cheap_to_find() {
+    let mut server = Running::start();
+    let admin = server.url();
+    let sql = |text| server.run("psql", &[&admin, "--command", text]);
+    sql("CREATE ROLE chat LOGIN; ALTER SCHEMA s1 OWNER TO chat");
+    let url = admin.replace("xmpp@", "chat@");
+    let connect = || open(&url, "one", &[(7, 0)]);
+    let database = connect();
+    assert_eq!((database.index(), database.owner()), (Ok(false), Ok(FREE)));
+    archives::fill(&database);
+    let queries = archives::queries_for_the_oldest_row();
+    assert!(pages_to_the_oldest_row(&database, &queries[0]) > 150);
+    let mut steps = 0;
+    while connect().index().expect("indexed") {
+        pages_to_the_oldest_row(&database, &queries[steps % queries.len()]);
+        steps += 1;
+    }
+    assert_eq!(steps, 17);
+    append(
+        &database,
+        (archives::ROWS..archives::ROWS + 2000).map(|it| put(0, it, it, &"text ".repeat(100))),
+    );
+    suite::index(&database);
+    for query in &queries {
+        let pages = pages_to_the_oldest_row(&database, query);
+        assert!(pages < 150, "{pages}: {query:?}");
+    }
+
+    // A recovery drops rows from blocks, and other records get their numbers.
+    let recovered = open(&url, "one", &[(7, 0), (8, 13_000)]);
+    append(&recovered, [put(0, 6600, 1 << 40, "zeppelin")]);
+    let page = recovered.query(&queries[2]).expect("read").expect("a page");
+    assert_eq!(page.rows.len(), 2);
+
+    sql("ALTER TABLE xmpp_blocks DROP CONSTRAINT xmpp_blocks_pkey");
+    assert!(
+        recovered
+            .cursor()
+            .is_err_and(|it| it.to_string().contains("incomplete"))
+    );
+    sql("ALTER TABLE xmpp_blocks ADD PRIMARY KEY (collection, time, number)");
+
+    append(
+        &recovered,
+        [0, 3].map(|it| Change::EraseAll(suite::collection(it))),
+    );
+    suite::purge(&recovered);
+    suite::index(&recovered);
+    sql(
+        "DO $$ BEGIN ASSERT NOT EXISTS (SELECT FROM xmpp_blocks UNION ALL SELECT FROM xmpp_unindexed); END $$",
+    );
+    recovered.release().expect("released");
+    sql(
+        "DO $$ BEGIN ASSERT (SELECT version FROM xmpp_store) = 1 AND to_regclass('xmpp_blocks') IS NULL; END $$",
     );
 }

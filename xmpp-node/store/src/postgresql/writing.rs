@@ -1,10 +1,11 @@
 //! The statements that change rows. Their caller has locked the row of `xmpp_store`.
 
 use tokio_postgres::Client;
-use tokio_postgres::types::Type;
+use tokio_postgres::types::{ToSql, Type};
 use xmpp_core::modules::store::{Change, Collection, Record, RowId};
 
 use super::connection::Fault;
+use super::indexing::tracked;
 use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, signed, tag};
 
 /// The most rows that one purge deletes, and the most erasures that it looks at.
@@ -61,10 +62,12 @@ pub(super) async fn insert(
         kinds.push(kind);
     }
     if !rows.numbers.is_empty() {
+        let insert =
+            "INSERT INTO xmpp_rows AS r (number, collection, time, tag, content, peer, data)
+            SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7)";
         client
             .execute_typed(
-                "INSERT INTO xmpp_rows (number, collection, time, tag, content, peer, data)
-                 SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7)",
+                &tracked(insert, true, is_upgraded),
                 &[
                     (&rows.numbers, Type::INT8_ARRAY),
                     (&rows.collections, Type::INT8_ARRAY),
@@ -80,12 +83,8 @@ pub(super) async fn insert(
     if !kinds.is_empty() {
         client
             .execute_typed(
-                "WITH e AS (
-                    INSERT INTO xmpp_erasures (number, collection, time, tag, content, last_tag, kind, pending)
-                    SELECT *, kind <> 0 FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given (n, c, t, g, o, l, kind) RETURNING *)
-                 DELETE FROM xmpp_rows r USING e
-                 WHERE e.kind = 0 AND r.collection = e.collection AND r.time = e.time AND r.content + 0 = e.content
-                    AND r.tag BETWEEN e.tag AND e.last_tag AND r.number + 0 < e.number",
+                "INSERT INTO xmpp_erasures (number, collection, time, tag, content, last_tag, kind, pending)
+                 SELECT *, kind <> 0 FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given (n, c, t, g, o, l, kind)",
                 &[
                     (&erasures.numbers, Type::INT8_ARRAY),
                     (&erasures.collections, Type::INT8_ARRAY),
@@ -98,10 +97,36 @@ pub(super) async fn insert(
             )
             .await?;
     }
-    if is_upgraded && kinds.contains(&ERASE) {
-        supersede(client, &erasures.numbers).await?;
+    if kinds.contains(&ERASE) {
+        // `OFFSET 0` makes the planner start from the erasures.
+        let erased = "SELECT r.number FROM xmpp_erasures e, LATERAL (
+                SELECT number FROM xmpp_rows WHERE collection = e.collection AND time = e.time AND content + 0 = e.content
+                AND tag BETWEEN e.tag AND e.last_tag AND number + 0 < e.number OFFSET 0) r
+            WHERE e.number = ANY ($1) AND e.kind = 0";
+        delete_rows(
+            client,
+            erased,
+            &[(&erasures.numbers, Type::INT8_ARRAY)],
+            is_upgraded,
+        )
+        .await?;
+        if is_upgraded {
+            supersede(client, &erasures.numbers).await?;
+        }
     }
     Ok(())
+}
+
+/// Deletes the rows whose numbers a query selects, and returns how many.
+async fn delete_rows(
+    client: &Client,
+    numbers: &str,
+    values: &[(&(dyn ToSql + Sync), Type)],
+    is_upgraded: bool,
+) -> Result<u64, Fault> {
+    let delete = format!("DELETE FROM xmpp_rows r WHERE number = ANY (ARRAY ({numbers}))");
+    let delete = tracked(&delete, false, is_upgraded);
+    schema::unsigned(&client.query_typed_one(&delete, values).await?, "count")
 }
 
 /// Of these erasures of single rows and the previous ones of the same ids, keeps only the last, which erases all that the others did.
@@ -140,20 +165,21 @@ pub(super) async fn drop_after(
             .execute_typed(&forget, &[(&signed(number), Type::INT8)])
             .await?;
     }
-    let mut deleted = 0;
-    for table in ["xmpp_rows", "xmpp_erasures"] {
-        let delete = format!(
-            "DELETE FROM {table} WHERE number = ANY (ARRAY (SELECT number FROM {table} WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}))"
-        );
-        deleted += client
-            .execute_typed(&delete, &[(&signed(number), Type::INT8)])
-            .await?;
-    }
+    let later = |table| {
+        format!("SELECT number FROM {table} WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}")
+    };
+    let given = [(&signed(number) as _, Type::INT8)];
+    let erasures = format!(
+        "DELETE FROM xmpp_erasures WHERE number = ANY (ARRAY ({}))",
+        later("xmpp_erasures")
+    );
+    let deleted = delete_rows(client, &later("xmpp_rows"), &given, is_upgraded).await?
+        + client.execute_typed(&erasures, &given).await?;
     Ok(deleted > 0)
 }
 
 /// Deletes some of the rows that pending erasures hide. Returns whether there may be more.
-pub(super) async fn purge(client: &Client) -> Result<bool, Fault> {
+pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, Fault> {
     let pending = "SELECT * FROM xmpp_erasures WHERE pending ORDER BY kind, collection LIMIT $1";
     let pending = client
         .query_typed(pending, &[(&PURGED_ERASURES, Type::INT8)])
@@ -171,24 +197,29 @@ pub(super) async fn purge(client: &Client) -> Result<bool, Fault> {
             Change::Expire(content, time) => ("content = $1 AND time < $2", content, time),
             Change::Put(..) | Change::Erase(..) => continue,
         };
-        let delete = format!(
-            "DELETE FROM xmpp_rows WHERE number = ANY (ARRAY (SELECT number FROM xmpp_rows WHERE {hidden} AND number + 0 < $3 LIMIT $4))"
-        );
+        let numbers =
+            format!("SELECT number FROM xmpp_rows WHERE {hidden} AND number + 0 < $3 LIMIT $4");
         let (content, value, number) = (content as i16, signed(value), signed(number));
-        let deleted = client
-            .execute_typed(
-                &delete,
-                &[
-                    (&content, Type::INT2),
-                    (&value, Type::INT8),
-                    (&number, Type::INT8),
-                    (&left, Type::INT8),
-                ],
-            )
-            .await?;
+        let deleted = delete_rows(
+            client,
+            &numbers,
+            &[
+                (&content, Type::INT2),
+                (&value, Type::INT8),
+                (&number, Type::INT8),
+                (&left, Type::INT8),
+            ],
+            is_upgraded,
+        )
+        .await?;
         left -= signed(deleted);
         if left == 0 {
             return Ok(true);
+        }
+        if is_upgraded && let Change::EraseAll(_) = change {
+            // The next step of indexing finds the collection empty, and forgets it.
+            let due = "UPDATE xmpp_unindexed SET due = true WHERE collection = $1";
+            client.execute_typed(due, &[(&value, Type::INT8)]).await?;
         }
         let done = "UPDATE xmpp_erasures SET pending = false WHERE number = $1";
         client.execute_typed(done, &[(&number, Type::INT8)]).await?;

@@ -1,26 +1,24 @@
 //! Answers queries, and reads ranges of records. Both leave out the rows that pending erasures hide.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
 use xmpp_core::modules::store::{
-    Answer, Change, Collection, Data, Failure, Page, Query, Record, Row, RowId,
+    Answer, Change, Collection, Data, Failure, Query, Record, Row, RowId,
 };
 
+use super::indexing::walk;
 use super::writing::{COLLECTION, ROWS, TIME};
 use super::{
     NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of,
 };
-use crate::{BATCH_BYTES, Batch, Error, cut_short};
+use crate::index::{Place, Range, Term};
+use crate::{BATCH_BYTES, Batch, Error, Selection};
 
 /// The steps of SQLite's virtual machine between two looks at the clock: about 100 rows.
 const STEPS: i32 = 2000;
 /// The rows that one batch looks at, hidden ones included.
 const BATCH_ROWS: usize = 8192;
-
-/// The time of a row and the number of its record, which order a collection.
-type Place = (i64, i64);
 
 /// The pending erasures of one collection. Each hides the rows whose time and number are both lower.
 struct Hidden(Vec<Place>);
@@ -50,13 +48,13 @@ pub(super) fn query(
 ) -> Result<Answer, Error> {
     let end = Instant::now() + time;
     connection.progress_handler(STEPS, Some(move || Instant::now() >= end))?;
-    let mut page = Page::default();
-    let result = select(connection, query, &mut page);
+    let mut selection = Selection::new(query);
+    let result = select(connection, &mut selection);
     connection.progress_handler(0, None::<fn() -> bool>)?;
     match result {
-        Ok(()) => Ok(Ok(page)),
+        Ok(()) => Ok(Ok(selection.page())),
         Err(Stop::NotFound) => Ok(Err(Failure::NotFound)),
-        Err(Stop::Late) => Ok(cut_short(query, page)),
+        Err(Stop::Late) => Ok(selection.cut_short()),
         Err(Stop::Failed(error)) => Err(error),
     }
 }
@@ -89,106 +87,89 @@ impl From<rusqlite::Error> for Stop {
     }
 }
 
-pub(super) fn select(connection: &Connection, query: &Query, page: &mut Page) -> Result<(), Stop> {
+pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> Result<(), Stop> {
+    let query = selection.query;
     let key = key(query.collection);
     let hidden = Hidden::of(connection, key)?;
-    let places = |ids: &[RowId]| -> Result<BTreeSet<Place>, Stop> {
+    let places = |ids: &[RowId]| -> Result<Vec<Place>, Stop> {
         ids.iter()
             .map(|id| place(connection, key, *id, &hidden)?.ok_or(Stop::NotFound))
             .collect()
     };
-    let after = places(&query.after)?.pop_last().unwrap_or((0, 0));
-    let before = places(&query.before)?
-        .pop_first()
-        .unwrap_or((i64::MAX, i64::MAX));
-    let is_selected = |place: Place| after < place && place < before && !hidden.hides(place);
-    if !query.ids.is_empty() {
-        let mut places: Vec<Place> = places(&query.ids)?
-            .into_iter()
-            .filter(|it| is_selected(*it))
-            .collect();
-        if query.backwards {
-            places.reverse();
-        }
-        let mut statement =
-            connection.prepare_cached(&format!("SELECT {COLUMNS} FROM rows WHERE number = ?"))?;
-        let rows = places.iter().map(|(_, number)| {
-            statement
-                .query_row([number], |it| Ok(row(it)))?
-                .map_err(Stop::Failed)
-        });
-        return fill(page, query, rows);
-    }
+    let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
+        .between(&places(&query.after)?, &places(&query.before)?);
     // A count without further conditions reads only the index.
-    let is_counted = query.limit == 0 && query.words.is_empty();
-    let columns = if is_counted { "time, number" } else { COLUMNS };
-    let peer = match query.peer {
-        Some(_) => "(peer = ?4 OR (instr(?4, '/') = 0 AND peer >= ?4 || '/' AND peer < ?4 || '0'))",
-        None => "?4 IS NULL",
-    };
-    let order = if query.backwards { "DESC" } else { "ASC" };
+    let is_counted = query.limit == 0 && query.words.is_empty() && query.peer.is_none();
     let mut statement = connection.prepare_cached(&format!(
-        "SELECT {columns} FROM rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?3 AND {peer}
-         ORDER BY time {order}, number {order}"
+        "SELECT {COLUMNS} FROM rows WHERE number = ?1
+         AND (?2 IS NULL OR peer = ?2 OR (instr(?2, '/') = 0 AND peer >= ?2 || '/' AND peer < ?2 || '0'))"
     ))?;
-    let (start, end) = (
-        signed(*query.times.start()).max(after.0),
-        signed(*query.times.end()).min(before.0),
-    );
-    let mut found = statement.query(params![key, start, end, query.peer])?;
-    if is_counted {
-        let mut count = 0;
-        while let Some(it) = found.next()? {
-            count += u64::from(is_selected((it.get(0)?, it.get(1)?)));
+    let mut visit = |place: Place| -> Result<bool, Stop> {
+        if hidden.hides(place) {
+            return Ok(true);
         }
-        (page.is_complete, page.count) = (count == 0, Some(count));
-        return Ok(());
-    }
-    let mut next = || {
-        while let Some(it) = found.next()? {
-            if is_selected((it.get(0)?, it.get(1)?)) {
-                return row(it).map(Some).map_err(Stop::Failed);
-            }
+        if is_counted {
+            selection.count += 1;
+            return Ok(true);
         }
-        Ok(None)
+        let found = statement.query_row(params![place.1, query.peer], |it| Ok(row(it)));
+        let found = found.optional()?.transpose().map_err(Stop::Failed)?;
+        Ok(found.is_none_or(|it| selection.offer(it)))
     };
-    fill(page, query, std::iter::from_fn(|| next().transpose()))
+    if query.ids.is_empty() {
+        let terms = Term::of_query(query);
+        return walk(
+            connection,
+            (key, range, query.backwards),
+            &terms,
+            |it, _| visit(it),
+        );
+    }
+    let mut named = places(&query.ids)?;
+    named.sort_unstable();
+    named.dedup();
+    if query.backwards {
+        named.reverse();
+    }
+    for place in named {
+        if range.contains(place) && !visit(place)? {
+            break;
+        }
+    }
+    Ok(())
 }
 
-/// Makes the page from the rows before the first error.
-fn fill(
-    page: &mut Page,
-    query: &Query,
-    rows: impl Iterator<Item = Result<Row, Stop>>,
-) -> Result<(), Stop> {
-    let mut result = Ok(());
-    *page = query.page(rows.map_while(|row| row.map_err(|stop| result = Err(stop)).ok()));
-    result
-}
-
+/// The last visible row that an id names.
 fn place(
     connection: &Connection,
     key: i64,
     id: RowId,
     hidden: &Hidden,
 ) -> rusqlite::Result<Option<Place>> {
-    let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time BETWEEN ? AND ? AND tag = ? ORDER BY time DESC, number DESC LIMIT 1";
-    let earliest = if id.time == RowId::ANY_TIME {
-        0
-    } else {
-        id.time
-    };
-    let found = connection.prepare_cached(sql)?.query_row(
-        [key, signed(earliest), signed(id.time), tag_key(id.tag)],
-        |it| it.try_into(),
-    );
-    Ok(found.optional()?.filter(|it| !hidden.hides(*it)))
+    if id.time != RowId::ANY_TIME {
+        let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND tag = ? ORDER BY number DESC LIMIT 1";
+        let found = connection
+            .prepare_cached(sql)?
+            .query_row([key, signed(id.time), tag_key(id.tag)], |it| it.try_into());
+        return Ok(found.optional()?.filter(|it| !hidden.hides(*it)));
+    }
+    let mut found = None;
+    walk(
+        connection,
+        (key, Range::ALL, true),
+        &[Term::of_tag(id.tag)],
+        |place, tag| {
+            found = (tag == tag_key(id.tag) && !hidden.hides(place)).then_some(place);
+            Ok::<_, rusqlite::Error>(found.is_none())
+        },
+    )?;
+    Ok(found)
 }
 
 /// What [`row`] reads.
-const COLUMNS: &str = "time, number, collection, tag, checksum, peer, data";
+pub(super) const COLUMNS: &str = "time, number, collection, tag, checksum, peer, data";
 
-fn row(columns: &rusqlite::Row<'_>) -> Result<Row, Error> {
+pub(super) fn row(columns: &rusqlite::Row<'_>) -> Result<Row, Error> {
     let damaged = Error::Row(columns.get::<_, i64>(1)?.cast_unsigned());
     let Ok((time, _, key, tag, sum, peer, data)) =
         <(i64, i64, i64, i64, u32, String, Vec<u8>)>::try_from(columns)

@@ -7,7 +7,7 @@ use rusqlite::{Connection, OptionalExtension as _, Statement, TransactionBehavio
 use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 
 use super::{
-    BUSY, NUMBER_BITS, UPGRADE, Writer, checksum, content_key, cursor, is_upgraded, key, signed,
+    BUSY, NUMBER_BITS, Writer, checksum, content_key, cursor, indexing, is_upgraded, key, signed,
     tag_key,
 };
 use crate::{Batch, Error};
@@ -46,6 +46,7 @@ impl Writer {
             .iter()
             .filter(|it| (old + 1..=batch.through).contains(&it.number))
             .peekable();
+        let added = records.clone();
         while let Some(record) = records.next() {
             if let Change::Put(collection, row) = &record.change {
                 insert(&mut statement, record.number, *collection, row)?;
@@ -61,6 +62,7 @@ impl Writer {
             }
         }
         drop(statement);
+        indexing::note_added(&transaction, added)?;
         transaction
             .prepare_cached("UPDATE store SET cursor = ?")?
             .execute([signed(batch.through)])?;
@@ -72,11 +74,11 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
-        if !is_upgraded(&transaction)? {
-            transaction.execute_batch(UPGRADE)?;
-        }
+        let has_purged = indexing::purge(&transaction)?;
+        self.has_remains |= has_purged;
+        let has_more = has_purged || indexing::step(&transaction)?;
         transaction.commit()?;
-        Ok(false)
+        Ok(has_more)
     }
 
     pub(super) fn erase_ahead(&mut self, erasures: &[Record]) -> Result<(), Error> {
@@ -115,6 +117,10 @@ impl Writer {
                     erase(connection, record)?;
                 }
             }
+            indexing::note_added(
+                connection,
+                batch.records.iter().filter(|it| it.number > old),
+            )?;
             read(connection)
         };
         let result = { previewed }();
@@ -147,9 +153,10 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let deleted = transaction.execute(
+        let deleted = indexing::delete(
+            &transaction,
             "DELETE FROM rows WHERE number > ? AND number <= ?",
-            [batch.after, batch.through].map(signed),
+            &[batch.after, batch.through].map(signed),
         )?;
         // The row may have been erased here, but not yet where the batch comes from.
         for record in batch.records.iter().filter(|_| deleted > 0) {
@@ -162,6 +169,7 @@ impl Writer {
                 )?;
             }
         }
+        indexing::note_added(&transaction, batch.records.iter())?;
         self.has_remains = true;
         Ok(transaction.commit()?)
     }
@@ -174,7 +182,8 @@ impl Writer {
         let has_shrunk = shrink(&transaction)?;
         let has_deleted = purge_collections(&transaction)?;
         self.is_sparse |= has_deleted;
-        if has_deleted || purge_times(&transaction)? || has_shrunk {
+        if has_deleted || purge_times(&transaction)? || indexing::purge(&transaction)? || has_shrunk
+        {
             self.has_remains = true;
             transaction.commit()?;
             return Ok(true);
@@ -258,7 +267,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
                 tag_key(id.tag),
                 tag_key(last),
             );
-            run(
+            indexing::delete(
+                connection,
                 "DELETE FROM rows WHERE collection = ? AND time = ? AND tag BETWEEN ? AND ?",
                 &[key, time, first, last],
             )?;
@@ -297,9 +307,7 @@ fn delete(
 ) -> Result<usize, Error> {
     let sql = "DELETE FROM rows WHERE number IN
         (SELECT number FROM rows INDEXED BY places WHERE collection = ? AND time < ? AND number < ? LIMIT ?)";
-    Ok(connection
-        .prepare_cached(sql)?
-        .execute([key, time, number, signed(most as u64)])?)
+    indexing::delete(connection, sql, &[key, time, number, signed(most as u64)])
 }
 
 fn purge_collections(connection: &Connection) -> Result<bool, Error> {

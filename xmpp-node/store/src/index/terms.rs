@@ -1,0 +1,216 @@
+//! The terms of rows and queries. A row that matches a query has all of the query's terms.
+//!
+//! Text is indexed by *n-grams* and not by words, so a search finds any substring, also in scripts without spaces. A search term that is
+//! too short for an n-gram narrows nothing, and is only checked against the candidates.
+//!
+//! Terms are hashes of 14 bits, which bounds the size of a document whatever its text is. They are stored, so their definition is part of
+//! the schema.
+
+use xmpp_core::modules::store::{Query, Row};
+
+use super::{BLOCK_BYTES, BLOCK_ROWS};
+
+const BITS: u32 = 14;
+/// An n-gram is the shortest text at a position whose characters have this [`weight`].
+const GRAM_WEIGHT: u8 = 6;
+/// The maximum n-grams that a query looks up. More would hardly narrow the candidates.
+const QUERY_GRAMS: usize = 12;
+
+/// The hash of an n-gram, a peer or a tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Term(u16);
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Gram,
+    Peer,
+    Tag,
+}
+
+impl Term {
+    const fn new(kind: Kind, hash: u64) -> Self {
+        Self((kind as u16) << BITS | (hash >> (64 - BITS)) as u16)
+    }
+
+    pub(crate) const fn of_tag(tag: u64) -> Self {
+        Self::new(Kind::Tag, mix(0, tag))
+    }
+
+    /// The terms of a query's peer and words, each once.
+    pub(crate) fn of_query(query: &Query) -> Vec<Self> {
+        let mut terms = Vec::new();
+        for word in &query.words {
+            grams(&word.to_lowercase(), |it| terms.push(it));
+        }
+        terms.sort_unstable();
+        terms.dedup();
+        terms.truncate(QUERY_GRAMS);
+        terms.extend(query.peer.iter().flat_map(|it| Self::of_peer(it)));
+        terms.dedup();
+        terms
+    }
+
+    /// Two terms for the bare JID, so that a rare peer is not mistaken for a frequent one, and one for a full JID. In order.
+    fn of_peer(peer: &str) -> Vec<Self> {
+        let hash =
+            |seed, text: &str| Self::new(Kind::Peer, text.bytes().map(u64::from).fold(seed, mix));
+        let bare = peer.split_once('/').map_or(peer, |it| it.0);
+        let mut terms = vec![hash(1, bare), hash(2, bare)];
+        terms.extend((bare != peer).then(|| hash(3, peer)));
+        terms.sort_unstable();
+        terms
+    }
+}
+
+/// The start of all terms of one shard in the full-text index.
+pub(crate) struct Prefix(String);
+
+impl Prefix {
+    pub(crate) fn new(collection: i64, shard: i64) -> Self {
+        Self(format!("{collection:x}z{shard:x}"))
+    }
+
+    /// A term as the full-text index has it: letters and digits, which no tokenizer splits.
+    pub(crate) fn token(&self, term: Term) -> String {
+        let mut token = self.0.clone();
+        token.extend([12, 8, 4, 0].map(|shift| char::from(b'g' + (term.0 >> shift & 15) as u8)));
+        token
+    }
+
+    /// The bounds of its tokens, between which there are no others.
+    pub(crate) fn bounds(&self) -> [String; 2] {
+        ['g', 'w'].map(|it| format!("{}{it}", self.0))
+    }
+}
+
+/// The terms of a block.
+pub(crate) struct Document {
+    /// For each term, a bit for each row.
+    masks: Vec<u128>,
+    terms: Vec<Term>,
+    rows: usize,
+    bytes: usize,
+}
+
+impl Document {
+    pub(crate) fn new() -> Self {
+        Self {
+            masks: vec![0; (Kind::Tag as usize + 1) << BITS],
+            terms: Vec::new(),
+            rows: 0,
+            bytes: 0,
+        }
+    }
+
+    /// Adds the next row, and returns whether the block takes another.
+    pub(crate) fn push(&mut self, row: &Row) -> bool {
+        let mut add = |term: Term| {
+            let mask = &mut self.masks[usize::from(term.0)];
+            if *mask == 0 {
+                self.terms.push(term);
+            }
+            *mask |= 1 << self.rows;
+        };
+        add(Term::of_tag(row.id.tag));
+        Term::of_peer(&row.peer).into_iter().for_each(&mut add);
+        grams(&row.searched_text(), add);
+        self.rows += 1;
+        self.bytes += row.data.0.len();
+        self.rows < BLOCK_ROWS && self.bytes < BLOCK_BYTES
+    }
+
+    /// Each term, with the offsets of the rows that have it.
+    pub(crate) fn terms(&self) -> impl Iterator<Item = (Term, impl Iterator<Item = usize>)> {
+        self.terms.iter().map(|term| {
+            let mut mask = self.masks[usize::from(term.0)];
+            let offsets = std::iter::from_fn(move || {
+                let offset = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
+                mask &= mask - 1;
+                Some(offset)
+            });
+            (*term, offsets)
+        })
+    }
+}
+
+/// Each n-gram depends only on its own characters, so the n-grams of a substring are among those of the text.
+fn grams(text: &str, mut found: impl FnMut(Term)) {
+    // The hashes and weights of the two n-grams that began last; no n-gram has more than three characters.
+    let mut open: [Option<(u64, u8)>; 2] = [None; 2];
+    for character in text.chars() {
+        if character.is_ascii_whitespace() {
+            open = [None; 2];
+            continue;
+        }
+        let mut extend = |gram: Option<(u64, u8)>| {
+            let (hash, sum) = gram?;
+            let (hash, sum) = (mix(hash, character as u64), sum + weight(character));
+            if sum >= GRAM_WEIGHT || is_word(character) && sum == weight(character) {
+                found(Term::new(Kind::Gram, hash));
+            }
+            if sum < GRAM_WEIGHT {
+                Some((hash, sum))
+            } else {
+                None
+            }
+        };
+        extend(open[0]);
+        open = [extend(open[1]), extend(Some((0, 0)))];
+    }
+}
+
+/// Three letters make an n-gram, as do two ideographs, or a digit and any character.
+const fn weight(character: char) -> u8 {
+    match character {
+        '0'..='9' => 4,
+        _ if is_word(character) => 3,
+        _ => 2,
+    }
+}
+
+/// Whether a character is also an n-gram by itself: symbols, emoji, and the scripts of China, Japan and Korea.
+const fn is_word(character: char) -> bool {
+    matches!(character, '\u{2190}'..='\u{2bff}' | '\u{2e80}'..)
+}
+
+const fn mix(hash: u64, value: u64) -> u64 {
+    (hash.rotate_left(29) ^ value).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::suite::collection;
+
+    fn tokens(word: &str, peer: Option<&str>) -> Vec<String> {
+        let query = Query {
+            words: vec![word.to_owned()],
+            peer: peer.map(str::to_owned),
+            ..Query::of(collection(0))
+        };
+        let terms = Term::of_query(&query).into_iter();
+        terms.map(|it| Prefix::new(26, 1).token(it)).collect()
+    }
+
+    #[test]
+    fn three_letters_or_one_ideograph_use_the_index() {
+        let words = [
+            "ab", "abc", "Abcd", "да", "дом", "q3", "7", "猫", "会議", "집", "🎉",
+        ];
+        assert_eq!(
+            words.map(|it| tokens(it, None).len()),
+            [0, 1, 2, 0, 1, 1, 0, 1, 3, 1, 1]
+        );
+    }
+
+    /// Existing indexes would silently miss rows if these changed.
+    #[test]
+    fn stored_terms_never_change() {
+        let mut all = tokens("Été3猫", Some("a@x/phone"));
+        all.push(Prefix::new(26, 1).token(Term::of_tag(7)));
+        assert_eq!(
+            all.join(" "),
+            "1az1grtm 1az1gvqh 1az1hvrv 1az1igjg 1az1inmo 1az1luvq 1az1mvgp 1az1noki 1az1pkuh"
+        );
+    }
+}
