@@ -8,6 +8,7 @@
 
 mod candidates;
 mod connection;
+mod head;
 mod hosts;
 mod indexing;
 mod reading;
@@ -22,10 +23,10 @@ use std::time::Duration;
 
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
-use tokio_postgres::types::Type;
 use xmpp_core::modules::store::{Answer, Collection, Query};
 
 use self::connection::{Fault, Pool};
+use self::head::{Head, begin_reading, lock, set_owner};
 use self::schema::{signed, unsigned};
 use self::url::Server;
 use crate::shared::{Epoch, Found, Owner, Shared};
@@ -40,35 +41,6 @@ const SETTINGS: &str = "SET LOCAL idle_in_transaction_session_timeout = '5s'; SE
     SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off";
 /// The journal drops what was committed, so a commit must wait for the disk, whatever the server's default is.
 const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'";
-/// The server has no time limit for a client that falls silent within a message. After [`CALL`], nobody waits for its transaction.
-const END_ABANDONED: &str = "ROLLBACK; SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-    WHERE usename = current_user AND datname = current_database() AND wait_event_type = 'Client' AND xact_start < now() - interval '15s'
-    AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'xmpp_store'::regclass AND mode = 'RowShareLock')";
-
-/// Finds a transaction that has the lock on `xmpp_store` while its commit waits for a standby.
-const AWAITS_STANDBY: &str = "SELECT FROM pg_stat_activity WHERE usename = current_user AND datname = current_database() AND wait_event = 'SyncRep' LIMIT 1";
-
-/// The owner of a database without tables.
-const FREE: Owner = Owner {
-    cluster: String::new(),
-    epoch: 0,
-    cursor: 0,
-};
-
-/// The row of `xmpp_store`.
-struct Head {
-    owner: Owner,
-    /// Whether the tables have version 2.
-    is_upgraded: bool,
-}
-
-impl Head {
-    const ABSENT: Self = Self {
-        owner: FREE,
-        is_upgraded: false,
-    };
-}
-
 /// A database in PostgreSQL.
 pub(crate) struct Postgresql {
     pool: Pool,
@@ -172,69 +144,6 @@ impl Postgresql {
 enum Tables {
     Make,
     Leave,
-}
-
-async fn begin_reading(client: &Client, statements: &str) -> Result<Head, Fault> {
-    match schema::begin(client, statements).await? {
-        true => head(client, "").await,
-        false => Ok(Head::ABSENT),
-    }
-}
-
-/// Locks the row of `xmpp_store`.
-async fn lock(client: &Client) -> Result<Head, Fault> {
-    let head = head(client, "FOR UPDATE").await;
-    if matches!(&head, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE)) {
-        client.batch_execute(END_ABANDONED).await?;
-        if client.query_typed_opt(AWAITS_STANDBY, &[]).await?.is_some() {
-            let why = "a commit is waiting for a synchronous standby; start the standby, or correct synchronous_standby_names";
-            return Err(Error::Failed(why.to_owned()).into());
-        }
-    }
-    head
-}
-
-async fn head(client: &Client, lock: &str) -> Result<Head, Fault> {
-    let select = format!(
-        "SELECT *, {} AS has_upgrade FROM xmpp_store {lock}",
-        schema::HAS_UPGRADE
-    );
-    let row = client.query_typed_opt(&select, &[]).await?;
-    let row = row.ok_or_else(schema::incomplete)?;
-    let version: i32 = row.try_get("version")?;
-    if version > schema::VERSION {
-        return Err(Error::TooNew(version.cast_unsigned()).into());
-    }
-    let is_upgraded = version == schema::VERSION;
-    if is_upgraded && !row.try_get::<_, bool>("has_upgrade")? {
-        return Err(schema::incomplete().into());
-    }
-    // A dump that was loaded into existing tables has brought its rows, but not its owner.
-    let any_row = "SELECT number FROM xmpp_rows ORDER BY number LIMIT 1";
-    if unsigned(&row, "epoch")? == 0 && client.query_typed_opt(any_row, &[]).await?.is_some() {
-        return Err(schema::incomplete().into());
-    }
-    let owner = Owner {
-        cluster: row.try_get("cluster")?,
-        epoch: unsigned(&row, "epoch")?,
-        cursor: unsigned(&row, "cursor")?,
-    };
-    Ok(Head { owner, is_upgraded })
-}
-
-async fn set_owner(client: &Client, cluster: &str, epoch: u64, cursor: u64) -> Result<(), Fault> {
-    let (epoch, cursor) = (epoch.cast_signed(), signed(cursor));
-    client
-        .execute_typed(
-            "UPDATE xmpp_store SET cluster = $1, epoch = $2, cursor = $3",
-            &[
-                (&cluster, Type::TEXT),
-                (&epoch, Type::INT8),
-                (&cursor, Type::INT8),
-            ],
-        )
-        .await?;
-    Ok(())
 }
 
 impl Database for Postgresql {

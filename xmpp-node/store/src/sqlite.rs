@@ -7,6 +7,7 @@
 //! - Opening reads the schema and one row, whatever the size of the file.
 
 mod indexing;
+mod purging;
 mod reading;
 #[cfg(test)]
 mod tests;

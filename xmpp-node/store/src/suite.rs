@@ -1,6 +1,7 @@
 //! What each database must do. The tests of a database call [`run`] with a function that makes an empty one.
 
 pub(crate) mod archives;
+mod updates;
 
 use fastrand::Rng;
 use xmpp_core::modules::store::{
@@ -28,7 +29,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     many_rows_are_hidden_at_once_and_purged_in_steps(&*new());
     an_id_of_any_time_names_the_last_visible_row_with_its_tag(&*new());
     collections_are_listed_unless_they_are_erased(&*new());
-    an_erasure_replaces_the_previous_one_of_its_row(&*new(), &*new());
+    updates::an_erasure_replaces_the_previous_one_of_its_row(&*new(), &*new());
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
@@ -114,39 +115,6 @@ pub(crate) fn index(database: &dyn Database) -> usize {
     (0..100_000)
         .position(|_| !database.index().expect("indexed"))
         .expect("an end")
-}
-
-fn an_erasure_replaces_the_previous_one_of_its_row(database: &dyn Database, copy: &dyn Database) {
-    let erasure = |tag| Change::erase(collection(1), RowId { time: 0, tag });
-    let update = |tag, value: u32| [erasure(tag), put(1, 0, tag, &value.to_string())];
-    let follow = || {
-        let batch = database.read(copy.cursor().expect("a cursor"), u64::MAX);
-        copy.write(&batch.expect("read")).expect("written");
-    };
-    append(database, [put(1, 0, 7, "first")]);
-    follow();
-    index(database);
-    index(copy);
-    for round in 0..6 {
-        append(database, update(7, round));
-        append(
-            database,
-            [8, 7, 8].into_iter().flat_map(|tag| update(tag, round)),
-        );
-        if round % 3 == 1 {
-            follow();
-        }
-    }
-    append(database, [erasure(8)]);
-    follow();
-    let query = Query::of(collection(1));
-    for it in [database, copy] {
-        let records = it.read(0, u64::MAX).expect("read").records;
-        let changes: Vec<Change> = records.into_iter().map(|it| it.change).collect();
-        assert_eq!(changes, [&update(7, 5)[..], &[erasure(8)]].concat());
-        let page = it.query(&query).expect("read").expect("a page");
-        assert_eq!(page.rows.len(), 1);
-    }
 }
 
 fn a_record_is_written_once_and_never_after_a_gap(database: &dyn Database) {

@@ -9,6 +9,7 @@ use std::process::Command;
 use tempfile::{TempDir, tempdir};
 use xmpp_core::modules::store::Change;
 
+use super::head::FREE;
 use super::*;
 use crate::suite::{self, append, archives, batch, count, put};
 

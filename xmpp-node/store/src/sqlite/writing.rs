@@ -1,14 +1,13 @@
-//! Writes records, and deletes the rows that pending erasures hide.
+//! The transactions of the writer: they write records, and run the steps of purging and indexing.
 
 use std::time::Duration;
 
-use rusqlite::types::Value;
-use rusqlite::{Connection, OptionalExtension as _, Statement, TransactionBehavior, params};
+use rusqlite::{Connection, Statement, TransactionBehavior, params};
 use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 
+use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
-    BUSY, NUMBER_BITS, Writer, checksum, content_key, cursor, indexing, is_upgraded, key, signed,
-    tag_key,
+    BUSY, Writer, checksum, content_key, cursor, indexing, is_upgraded, key, signed, tag_key,
 };
 use crate::{Batch, Error};
 
@@ -17,15 +16,7 @@ pub(super) const ROWS: i64 = 0;
 pub(super) const COLLECTION: i64 = 1;
 pub(super) const TIME: i64 = 2;
 
-/// The rows that one step deletes, and the collections that it visits. The part of a file has 32 KiB, all of which are overwritten.
-const STEP: usize = 256;
-/// The free pages that one step gives back to the file system.
-const STEP_PAGES: u32 = 1024;
-
-/// The bytes of rows after which one step of packing ends.
-const PACKED_BYTES: usize = 2 << 20;
-
-const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
+pub(super) const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
 
 impl Writer {
     pub(super) fn write(&mut self, batch: &Batch) -> Result<u64, Error> {
@@ -295,110 +286,4 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
             [number, TIME, content, time, 0, 0]
         }
     })
-}
-
-/// Deletes at most `most` rows of a collection that are below a time and a number, and returns how many.
-fn delete(
-    connection: &Connection,
-    key: i64,
-    time: i64,
-    number: i64,
-    most: usize,
-) -> Result<usize, Error> {
-    let sql = "DELETE FROM rows WHERE number IN
-        (SELECT number FROM rows INDEXED BY places WHERE collection = ? AND time < ? AND number < ? LIMIT ?)";
-    indexing::delete(connection, sql, &[key, time, number, signed(most as u64)])
-}
-
-fn purge_collections(connection: &Connection) -> Result<bool, Error> {
-    let mut next =
-        connection.prepare_cached("SELECT collection, number FROM pending_collections LIMIT 1")?;
-    let mut left = STEP;
-    while left > 0
-        && let Some((key, number)) = next
-            .query_row([], |it| Ok((it.get(0)?, it.get(1)?)))
-            .optional()?
-    {
-        left -= delete(connection, key, i64::MAX, number, left)?;
-        if left > 0 {
-            connection
-                .prepare_cached("DELETE FROM pending_collections WHERE collection = ?")?
-                .execute([key])?;
-            left -= 1;
-        }
-    }
-    Ok(left < STEP)
-}
-
-/// Leaps through the index from one collection to the next, so its work depends on the collections and on the expired rows alone.
-fn purge_times(connection: &Connection) -> Result<bool, Error> {
-    let mut first = connection.prepare_cached(
-        "SELECT number, content, time, position FROM pending_times ORDER BY number LIMIT 1",
-    )?;
-    let pending = first
-        .query_row([], |it| <(i64, i64, i64, i64)>::try_from(it))
-        .optional()?;
-    let Some((number, content, time, mut position)) = pending else {
-        return Ok(false);
-    };
-    let mut next = connection
-        .prepare_cached("SELECT collection FROM rows INDEXED BY places WHERE collection >= ? AND collection < ? ORDER BY collection LIMIT 1")?;
-    let mut left = STEP;
-    while left > 0 {
-        let end = content.saturating_add(1 << NUMBER_BITS);
-        let Some(key) = next.query_row([position, end], |it| it.get(0)).optional()? else {
-            connection
-                .prepare_cached("DELETE FROM pending_times WHERE number = ?")?
-                .execute([number])?;
-            return Ok(true);
-        };
-        left -= delete(connection, key, time, number, left)?;
-        position = key + i64::from(left > 0);
-        left = left.saturating_sub(1);
-    }
-    connection
-        .prepare_cached("UPDATE pending_times SET position = ? WHERE number = ?")?
-        .execute([position, number])?;
-    Ok(true)
-}
-
-/// Deletes the next rows and inserts them again, unchanged. Returns the number of the last one, if there were any.
-fn pack(connection: &Connection, after: i64) -> Result<Option<i64>, Error> {
-    let (mut rows, mut bytes, mut last) = (Vec::new(), 0, None);
-    let mut select =
-        connection.prepare_cached("SELECT * FROM rows WHERE number > ? ORDER BY number")?;
-    let mut found = select.query([after])?;
-    while rows.len() < 4 * STEP
-        && bytes < PACKED_BYTES
-        && let Some(row) = found.next()?
-    {
-        last = Some(row.get(0)?);
-        bytes += row.get_ref("data")?.as_bytes().map_or(0, <[u8]>::len);
-        rows.push(
-            (0..7)
-                .map(|at| row.get(at))
-                .collect::<Result<Vec<Value>, _>>()?,
-        );
-    }
-    drop(found);
-    connection.execute(
-        "DELETE FROM rows WHERE number > ? AND number <= ?",
-        [after, last.unwrap_or(after)],
-    )?;
-    let mut statement = connection.prepare_cached(INSERT)?;
-    for row in rows {
-        statement.execute(rusqlite::params_from_iter(row))?;
-    }
-    Ok(last)
-}
-
-/// Gives free pages back, since the log may need the space. It keeps one step's worth for new rows.
-fn shrink(connection: &Connection) -> Result<bool, Error> {
-    let free = || connection.pragma_query_value(None, "freelist_count", |it| it.get::<_, u32>(0));
-    let before = free()?;
-    if before < STEP_PAGES {
-        return Ok(false);
-    }
-    connection.pragma(None, "incremental_vacuum", STEP_PAGES, |_| Ok(()))?;
-    Ok(free()? < before)
 }

@@ -1,0 +1,154 @@
+//! The index of archives: its migration, its cost, and what erasure leaves of it.
+
+use std::collections::HashSet;
+
+use super::*;
+use crate::suite::archives;
+
+/// The steps of SQLite's virtual machine for a query that returns only the oldest row.
+fn steps_to_the_oldest_row(database: &Sqlite, query: &Query) -> u64 {
+    let (steps, mut writer) = (Arc::new(AtomicU64::new(0)), lock(&database.writer));
+    let counter = Arc::clone(&steps);
+    let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
+    (writer.connection.progress_handler(1, Some(count))).expect("set");
+    let mut selection = crate::Selection::new(query);
+    assert!(reading::select(&writer.connection, &mut selection).is_ok());
+    (writer.connection.progress_handler(0, None::<fn() -> bool>)).expect("set");
+    let times: Vec<u64> = selection.rows.iter().map(|it| it.id.time).collect();
+    assert_eq!(times, [0], "{query:?}");
+    steps.load(Ordering::Relaxed)
+}
+
+#[test]
+fn an_interrupted_migration_continues_and_makes_old_rows_cheap_to_find() {
+    let (directory, mut database) = new();
+    archives::fill(&database);
+    let queries = archives::queries_for_the_oldest_row();
+    assert_eq!(version(&lock(&database.writer).connection), Ok(1));
+    let mut steps = 0;
+    while database.index().expect("indexed") {
+        drop(database);
+        database = Sqlite::open(directory.path(), "one").expect("opened");
+        steps_to_the_oldest_row(&database, &queries[steps % queries.len()]);
+        steps += 1;
+    }
+    assert_eq!(steps, 17);
+    for query in &queries {
+        let steps = steps_to_the_oldest_row(&database, query);
+        assert!(steps < archives::ROWS, "{steps}: {query:?}");
+    }
+    // New rows are indexed too.
+    append(
+        &database,
+        (archives::ROWS..archives::ROWS + 2000).map(|it| put(0, it, it, "text")),
+    );
+    suite::index(&database);
+    assert!(steps_to_the_oldest_row(&database, &queries[0]) < archives::ROWS);
+}
+
+/// The index has hashes and no text, so the test looks for the bytes that the index had.
+#[test]
+fn purged_rows_leave_nothing_in_the_index() {
+    let erasures = [
+        vec![Change::EraseAll(collection(0))],
+        vec![Change::Expire(Content::Messages, 300)],
+        (0..300)
+            .map(|it| Change::erase(collection(0), RowId { time: it, tag: it }))
+            .collect(),
+    ];
+    for erasure in erasures {
+        let (directory, database) = new();
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut row = |of, time| {
+            let text: String = std::iter::repeat_with(|| random.lowercase())
+                .take(12)
+                .collect();
+            put(of, time, time, &format!("word{of}! {text}"))
+        };
+        append(&database, (0..300).map(|it| row(0, it)));
+        suite::index(&database);
+        let pages: Vec<Vec<u8>> = {
+            let writer = lock(&database.writer);
+            let sql = "SELECT block FROM terms_data WHERE length(block) > 1000";
+            let mut statement = writer.connection.prepare(sql).expect("prepared");
+            let pages = statement.query_map([], |it| it.get(0)).expect("read");
+            pages.collect::<Result<_, _>>().expect("read")
+        };
+        let samples: HashSet<&[u8]> = pages
+            .iter()
+            .flat_map(|it| it[..500].chunks_exact(24))
+            // The other archive has the same regular pattern of peers.
+            .filter(|it| it.iter().collect::<HashSet<_>>().len() > 8)
+            .collect();
+        let remains = || -> usize {
+            let files = fs::read_dir(&directory).expect("listed");
+            let bytes = files.map(|it| fs::read(it.expect("listed").path()).expect("read"));
+            bytes
+                .map(|it| it.windows(24).filter(|it| samples.contains(it)).count())
+                .sum()
+        };
+        // Further segments make FTS5 merge them.
+        for time in (300..600).step_by(100) {
+            append(&database, (time..time + 100).map(|it| row(3, it)));
+            suite::index(&database);
+        }
+        assert!(samples.len() > 50 && remains() >= samples.len());
+        append(&database, erasure);
+        purge(&database);
+        assert_eq!(
+            (remains(), all_bytes(&directory).contains("word0!")),
+            (0, false)
+        );
+        let left =
+            "SELECT count(*) FILTER (WHERE term LIKE '0z%'), count(DISTINCT doc) FROM postings";
+        let left = (lock(&database.writer).connection).query_row(left, [], |it| it.try_into());
+        assert_eq!(left, Ok((0, 3)));
+    }
+}
+
+#[test]
+fn a_full_disk_or_a_damaged_row_only_postpones_indexing() {
+    let (_directory, database) = new();
+    append(
+        &database,
+        (0..300).map(|it| put(0, it, it, &format!("needle{it}."))),
+    );
+    let sound = database.read(150, 151).expect("read");
+    let run = |sql| {
+        lock(&database.writer)
+            .connection
+            .execute_batch(sql)
+            .expect("done")
+    };
+    let query = Query {
+        words: vec!["needle150.".to_owned()],
+        ..Query::of(collection(0))
+    };
+    let found = || {
+        database
+            .query(&query)
+            .map(|it| it.map(|page| page.rows.len()))
+    };
+    run("PRAGMA max_page_count = 1");
+    assert!(matches!(database.index(), Err(Error::Full(_))));
+    assert_eq!(found(), Ok(Ok(1)));
+    run("PRAGMA max_page_count = 100000; UPDATE rows SET data = x'00' WHERE number = 151");
+    suite::index(&database);
+    assert_eq!(found(), Err(Error::Row(151)));
+    database.replace(&sound).expect("replaced");
+    suite::index(&database);
+    assert_eq!(found(), Ok(Ok(1)));
+    let scanned = "SELECT count(*) - count(document) FROM blocks";
+    assert_eq!(
+        (lock(&database.writer).connection).query_row(scanned, [], |it| it.get(0)),
+        Ok(0)
+    );
+
+    // A full store answers from rows that it could not write, also within a block.
+    let unwritten = suite::batch(300, [put(0, 20, 1000, "needle150.")]);
+    let page = database
+        .query_with(&unwritten, &query)
+        .expect("read")
+        .expect("a page");
+    assert_eq!((page.rows.len(), found()), (2, Ok(Ok(1))));
+}

@@ -1,0 +1,42 @@
+//! Rows that are erased and added again with the same id.
+
+use xmpp_core::modules::store::{Change, Query, RowId};
+
+use super::{append, collection, index, put};
+use crate::Database;
+
+pub(super) fn an_erasure_replaces_the_previous_one_of_its_row(
+    database: &dyn Database,
+    copy: &dyn Database,
+) {
+    let erasure = |tag| Change::erase(collection(1), RowId { time: 0, tag });
+    let update = |tag, value: u32| [erasure(tag), put(1, 0, tag, &value.to_string())];
+    let follow = || {
+        let batch = database.read(copy.cursor().expect("a cursor"), u64::MAX);
+        copy.write(&batch.expect("read")).expect("written");
+    };
+    append(database, [put(1, 0, 7, "first")]);
+    follow();
+    index(database);
+    index(copy);
+    for round in 0..6 {
+        append(database, update(7, round));
+        append(
+            database,
+            [8, 7, 8].into_iter().flat_map(|tag| update(tag, round)),
+        );
+        if round % 3 == 1 {
+            follow();
+        }
+    }
+    append(database, [erasure(8)]);
+    follow();
+    let query = Query::of(collection(1));
+    for it in [database, copy] {
+        let records = it.read(0, u64::MAX).expect("read").records;
+        let changes: Vec<Change> = records.into_iter().map(|it| it.change).collect();
+        assert_eq!(changes, [&update(7, 5)[..], &[erasure(8)]].concat());
+        let page = it.query(&query).expect("read").expect("a page");
+        assert_eq!(page.rows.len(), 1);
+    }
+}
