@@ -201,7 +201,7 @@ fn error_policy(
         debug!(cluster = %key, %error, "reconciliation is requeued");
         return Action::requeue(spread(CHANGING));
     }
-    warn!(cluster = %key, %error, "a pass failed");
+    warn!(cluster = %key, %error, "reconciliation failed");
     let mut watched = context.watched();
     let watched = watched.entry(key).or_insert_with(|| Watched {
         members: None,

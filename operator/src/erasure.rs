@@ -125,7 +125,7 @@ fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
     let each = held_back.iter().map(ErasureTarget::described);
     let users = match level >= DISABLING_LEVEL {
         true => "are disabled",
-        false => "have lost their passwords",
+        false => "have had their passwords removed",
     };
     format!(
         "removed from the spec, but not erased: {}. The grace period requires cluster level {LEVEL} (release \

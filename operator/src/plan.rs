@@ -209,8 +209,7 @@ fn recover_record(view: &View) -> Next {
     if let Some(id) = view.pods.iter().find_map(Pod::cluster_id) {
         return (
             Step::Record { id: id.to_owned() },
-            "the record of the cluster ID was lost; recovering the ID from a member's volume"
-                .to_owned(),
+            "the stored cluster ID was lost; recovering it from a member's volume".to_owned(),
         );
     }
     if all_empty(view) {
@@ -218,8 +217,7 @@ fn recover_record(view: &View) -> Next {
             // The cluster had data, so it starts empty only after a confirmation.
             Some(id) => (
                 Step::Record { id: id.clone() },
-                "the record of the cluster ID was lost; recovering the ID from the XmppCluster"
-                    .to_owned(),
+                "the stored cluster ID was lost; recovering it from the XmppCluster".to_owned(),
             ),
             None => (
                 Step::StartAnew,
@@ -229,7 +227,7 @@ fn recover_record(view: &View) -> Next {
     }
     wait(
         Waiting::Pods,
-        "the record of the cluster ID was lost, and some members are not reachable yet",
+        "the stored cluster ID was lost, and some members are not reachable yet",
     )
 }
 

@@ -71,21 +71,20 @@ impl<'a> Wanted<'a> {
             let mut said = conditions.into_iter().flatten();
             let said = said.find_map(|it| it["message"].as_str().filter(|it| !it.is_empty()));
             let said = said.unwrap_or("its volume is being expanded");
-            let message = format!("claim {name} has {has} and should have {size}: {said}");
+            let message =
+                format!("claim {name} has a capacity of {has}, but {size} is requested: {said}");
             return Some(("VolumeGrowing", message));
         }
         if quantity(asked) > quantity(has) {
             let message = format!(
-                "claim {name} has {has} and still requests {asked}: Kubernetes lowers a request only to a size above the capacity, \
-                 so set {field}.size to a little more than {has}"
+                "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes can lower a request only to a size above the capacity, so set {field}.size to slightly more than {has}"
             );
             return Some(("VolumeGrowing", message));
         }
         // A provisioner may give more than was requested.
         (self.is_explicit && quantity(size) < quantity(asked)).then(|| {
             let message = format!(
-                "claim {name} has {has}, though {field}.size is {size}: volumes cannot shrink, \
-                 so set the size to {asked}"
+                "claim {name} has a capacity of {has}, but {field}.size is {size}: volumes cannot shrink, so set the size to {asked}"
             );
             ("VolumeLarger", message)
         })

@@ -171,7 +171,7 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
         for line, question in [
             (f"abuse delete-message bob {identity}", "<img> insult\ufffd"),
             (f"abuse delete-file {url}", f"a.bin (7 B), uploaded by {creator}. Type"),
-            ("abuse delete-offline bob", "has 2 in total. Type"),
+            ("abuse delete-offline bob", "has 2 offline messages in total. Type"),
             (f"abuse destroy-rooms {creator}", "erases 1 room. Type"),
             ("user lock-out eve", "only the new password works. Type"),
         ]:
@@ -208,5 +208,5 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
             "find_messages", "delete_message", "show_file", "delete_file", "destroy_created_rooms", "delete_offline_messages",
             "lock_out_user",
         }
-        assert f'a user has changed its password client="{creator}/' in log
+        assert f'a user changed their password client="{creator}/' in log
         assert not any(it in log for it in ("insult", "s3cr3t", "own choice", url.split("/")[-2]))

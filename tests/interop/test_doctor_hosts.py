@@ -151,9 +151,9 @@ def test_a_member_whose_state_is_lost_is_no_ghost_and_joins_again_as_printed(hos
     def fix(member):
         return alone(hosts, member).one("member_unreachable", f"node {lost.name}")["fix"]
 
-    wait_until(lambda: "state" in fix(leader) and "state" in fix(other), "both notice it")
+    wait_until(lambda: "lost its data" in fix(leader) and "lost its data" in fix(other), "both notice it")
     finding = doctor(hosts, leader).only("not_a_member", f"node {lost.name}")
-    assert "lost its state" in finding["what"]
+    assert "lost its data" in finding["what"]
     for text in (fix(other), finding["fix"]):
         line = text.split(f"on {lost.name}: xmpp ")[1].split(";")[0]
         assert line.startswith("cluster join "), text
@@ -174,7 +174,7 @@ def test_a_member_that_is_gone_for_good_is_taken_out_as_printed(hosts):
     try:
         wait_until(lambda: not reachable(hosts, leader, gone), "it is missed")
         finding = doctor(hosts, leader).one("member_unreachable", f"node {gone.name}")
-        line = finding["fix"].split("if it is permanently lost: xmpp ")[1]
+        line = finding["fix"].split("is permanently lost, run `xmpp ")[1].strip("`")
         leader.printed(line)
         report = doctor(hosts, leader)
         assert not report.has("member_unreachable") and report.has("few_members"), report.findings

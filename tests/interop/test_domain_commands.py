@@ -31,7 +31,7 @@ async def test_a_domain_has_its_own_users_and_keeps_what_a_change_does_not_name(
 
         certificate, key = node.cluster.authority.issue("other", "DNS:other.test")
         xmpp(node, f"domain set other.test --certificate-file {certificate} --key-file {key}")
-        assert "from app, for any audience" in xmpp(node, "domain set other.test --token-key-file - --issuer app", given="s" * 32)
+        assert "issued by app, for any audience" in xmpp(node, "domain set other.test --token-key-file - --issuer app", given="s" * 32)
         xmpp(node, "domain set other.test --resources 3")
         _, other = json.loads(xmpp(node, "-o json domain list"))
         assert other["passwords"] and other["tokens"] and other["certificate_expires"] and other["resources"] == 3

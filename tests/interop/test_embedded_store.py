@@ -249,7 +249,7 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
         assert await archive(await cluster.login(bob, host)) == ["kept"]
     with pytest.raises(ValueError, match="too few complete stores would remain"):
         full.ask("remove_member", {"member": {"name": leader.name}})
-    assert "may be the last complete one" in leader.run(cluster.binaries / "xmpp", "--node", leader.directory, "reset", "--yes").stderr
+    assert "may have the last complete copy" in leader.run(cluster.binaries / "xmpp", "--node", leader.directory, "reset", "--yes").stderr
 
     (broken.directory / "volume").mkdir()
     full.configure()
@@ -281,7 +281,7 @@ async def test_a_survivor_with_a_gap_says_so_and_goes_on(cluster: StoreCluster) 
     survivor.configure()
     await aside(survivor.start)
     await eventually(lambda: cluster.state(survivor) == "gap", "the gap is named", 30)
-    assert "without 3 records that were missing from its store" in survivor.printed("cluster recover --yes")
+    assert "3 records were missing from its store and are lost" in survivor.printed("cluster recover --yes")
     await say(await cluster.login(ann, survivor), bob, ["after"])
     for host in lost:
         host.forget()
@@ -297,7 +297,7 @@ async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(clu
     ann, bob = cluster.users()
     await say(await cluster.login(ann, cluster.nodes[0]), bob, ["lost"])
     await aside(cluster.drain)
-    with pytest.raises(ValueError, match="has no gap"):
+    with pytest.raises(ValueError, match="is not missing any records"):
         cluster.nodes[0].printed("store accept-gap --yes")
     for host in cluster.nodes:
         host.stop()

@@ -71,7 +71,7 @@ async def test_a_pending_name_is_taken_until_it_is_erased_on_request(harness: Ha
             node.user(name, PASSWORD)
         call(node, "schedule_erasure", targets=[{"user": {"name": "Ann"}}, {"user": {"name": "nobody"}}], grace_seconds=DAY)
         assert node.xmpp("status")["erasures"]["count"] == 1
-        assert "erasure is pending" in xmpp(node, "user show ann")
+        assert "scheduled for erasure" in xmpp(node, "user show ann")
         assert "xmpp erasure now user/ann" in xmpp(node, "user add ann", given=PASSWORD, code=1)
         assert "no erasure of user/bob is pending" in xmpp(node, "erasure now user/bob", code=1)
         xmpp(node, "erasure now user/ann")

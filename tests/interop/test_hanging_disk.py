@@ -52,7 +52,7 @@ def test_a_follower_whose_disk_hangs_at_rest_is_found_and_nothing_relies_on_it(h
             ("transfer_leader", {"to": {"name": hung.name}}),
         ]:
             answer = ask(other, request, fields)
-            assert not answer.get("allowed") and f"{hung.name} has a disk that hangs" in json.dumps(answer), (request, answer)
+            assert not answer.get("allowed") and f"{hung.name} has a stalled disk" in json.dumps(answer), (request, answer)
         assert ask(other, "may_restart", {"name": hung.name})["allowed"]
     wait_until(lambda: not doctor(hosts, other).has("disk_hangs"), "the disk works again")
 
@@ -62,7 +62,7 @@ def test_no_member_may_restart_from_the_moment_that_the_disk_of_the_leader_hangs
     wait_until(lambda: ask(one, "may_restart", {"name": two.name})["allowed"], "all are well")
     with hanging(hosts, leader):
         answer = ask(one, "may_restart", {"name": two.name})
-        assert not answer["allowed"] and f"{leader.name} has a disk that hangs" in answer["reason"], answer
+        assert not answer["allowed"] and f"{leader.name} has a stalled disk" in answer["reason"], answer
         doctor(hosts, one).one("disk_hangs", f"node {leader.name}")
     _, one, two = hosts.settled()
     wait_until(lambda: ask(one, "may_restart", {"name": two.name})["allowed"], "all are well again")

@@ -98,7 +98,7 @@ def test_every_member_can_invite_when_the_first_host_is_lost(site: Site) -> None
     assert site.do(2, "invite", "--revoke") == {"revoked": 2}
     assert "was revoked" in site.refused(4, "join", of_third)
     logs = "".join(path.read_text() for path in site.directory.glob("*/log/*"))
-    assert "an invited host got its certificate" in logs and " ERROR " not in logs
+    assert "issued a certificate to an invited host" in logs and " ERROR " not in logs
     for secret in (made["invitation"][-32:], of_third[-32:], made["web_password"], "PRIVATE KEY"):
         assert secret not in logs
 
@@ -124,9 +124,10 @@ def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
         (["join", good[:-1]], 2, "is truncated"),
         (["join", secret], 2, "invalid invitation"),
         (["join", wrong], 1, "is unknown"),
-        (["join", f"{address}/{'0' * 64}/{secret}"], 1, "its secret was not sent"),
-        (["join", f"127.0.31.1:{5221 + site.offset}/{pin}/{secret}"], 1, "the handshake failed"),
-        (["join", good, "--name", "xmpp1"], 1, "a running member has the name xmpp1"),
+        (["join", f"{address}/{'0' * 64}/{secret}"], 1, "the invitation's secret was not sent"),
+        (["join", f"127.0.31.1:{5221 + site.offset}/{pin}/{secret}"], 1, "is not a peer port"),
+        (["join", f"127.0.31.1:{5222 + site.offset}/{pin}/{secret}"], 1, "is not a peer port"),
+        (["join", good, "--name", "xmpp1"], 1, "a running member already has the name xmpp1"),
         (["join", good, "--listen", "127.0.31.1"], 1, "--port-offset"),
         (["join", good, "--listen", "0.0.0.0"], 2, "not reachable from other hosts"),
         (["init", "not_a domain"], 2, "the domain"),

@@ -188,7 +188,7 @@ async def test_settings_are_shown_repeated_changed_and_removed_during_a_conferen
         announced = set(await services(cat))
         assert announced == {"av_moderation", "breakout_rooms", "end_conference", "lobbyrooms", "room_metadata", "speakerstats"}
         assert condition(await cat.enter(ROOM, "cat")) == "service-unavailable"
-        with pytest.raises(Refused, match="Jitsi needs"):
+        with pytest.raises(Refused, match="is in use by Jitsi"):
             admin(cluster, "remove_domain", name=AUTH, users=True)
 
         set_jitsi(cluster, features={"lobby": False})

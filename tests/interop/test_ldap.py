@@ -174,7 +174,7 @@ async def test_a_server_that_lacks_many_entries_disables_nobody(
     await eventually(lambda: len(admin(cluster, "list_users")) == 24, "the members of groups are added")
     gone = "".join(f"member: {dn(name)}\n" for name in CROWD[:20])
     slapd.change(f"dn: cn=staff,ou=groups,{BASE}\nchangetype: modify\ndelete: member\n{gone}")
-    await eventually(lambda: "20 users are missing" in json.dumps(cluster.leader().xmpp("domain", "list")), "the leader doubts")
+    await eventually(lambda: "20 users disappeared" in json.dumps(cluster.leader().xmpp("domain", "list")), "the leader doubts")
     assert not any(disabled(cluster).values())
 
 

@@ -59,7 +59,7 @@ async def test_tokens_of_an_issuer_whose_keys_rotate(harness: Harness) -> None:
             assert await attempt(node, "bob", old) == "not-authorized"
             for token, reason in [
                 (issuer.token("other", **ann), "(aud)"),
-                (issuer.token(**ann | {"sub": "3"}), "another person"),
+                (issuer.token(**ann | {"sub": "3"}), "a different account"),
                 (issuer.token(**ann | {"groups": []}), "no group"),
             ]:
                 ended, text = await bearer(node, token)
@@ -89,7 +89,7 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
         async with harness.node() as node:
             command = ["domain", "set", node.domain, "--hook-url", hook.url, "--hook-secret-file", "-"]
             command += ["--directory-ca-file", str(authority.certificate)]
-            with pytest.raises(ValueError, match="would keep their passwords"):
+            with pytest.raises(ValueError, match="could still log in with a stored password"):
                 node.xmpp(*command, given=SECRET)
             command += ["--passwords"]
             with pytest.raises(ValueError, match=r"hook\.secret"):

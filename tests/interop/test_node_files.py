@@ -133,9 +133,9 @@ async def test_a_bundle_whose_own_certificate_is_not_the_first_is_told_so(harnes
     async with harness.node() as node:
         file = tmp_path / "component.crt"
         file.write_text(Path(node.ca).read_text() + file.read_text())
-        with pytest.raises(ValueError, match="number 2, and must be the first"):
+        with pytest.raises(ValueError, match="at position 2 in the file, but must be first"):
             node.xmpp("reload")
         dns = node.cluster.dns
         for words in (["pki", "match", "./component.key", "./component.crt"], ["xmpp", "doctor", "--config", "node.toml", "--dns", dns]):
             done = subprocess.run([harness.binaries / words[0], *words[1:]], cwd=tmp_path, capture_output=True, text=True, timeout=6 * CEILING)
-            assert "number 2, and must be the first" in done.stdout, done
+            assert "at position 2 in the file, but must be first" in done.stdout, done

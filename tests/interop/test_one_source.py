@@ -75,7 +75,7 @@ def told_by_status(cluster, node):
     role, term, leader = row["State"].split(", ", 2) if row["State"].count(", ") == 2 else (*row["State"].split(", "), "")
     name = row["Node"].split()[0]
     leads = {"": name, "no leader": None}.get(leader, leader.removeprefix("led by "))
-    seen, needed = re.match(r"(\d+) seen, (\d+) needed", row["Votes"]).groups()
+    seen, needed = re.match(r"(\d+) voters reachable, (\d+) required", row["Votes"]).groups()
     bridges = [value for label, value in rows if label == "Callbridge"]
     states = Counter(re.match(r"\S+, (attached|detached|absent)", value)[1] for value in bridges)
     attached = (re.match(r"(\S+), attached to (\S+) since", value) for value in bridges)
@@ -149,7 +149,7 @@ def told_by_page(cluster, node):
         return [[words(cell) for cell in row] for row in page.xpath(f"//*[@id='{name}']//tbody/tr")]
 
     general = {words(row[0]): words(row[1]) for row in page.xpath("//*[@id='general']//dl/div")}
-    leads = re.match(r"(\S+) leads the cluster", words(page.get_element_by_id("headline")))
+    leads = re.match(r"(\S+) is the leader", words(page.get_element_by_id("headline")))
     members = {name.split()[0]: state for name, state, _ in table("members")}
     bridges = [(jid, state, int(waiting)) for jid, state, _, waiting in table("bridges")]
     states = Counter(state.split()[0] for _, state, _ in bridges)

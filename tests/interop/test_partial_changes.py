@@ -19,7 +19,7 @@ async def test_a_new_key_keeps_the_rules_for_tokens_also_those_of_the_file(harne
             xmpp(node, f"domain set {node.domain} {options}", given=key)
             return call(node, "reveal_settings", domain=node.domain)["tokens"]
 
-        assert "need --token-key-file" in xmpp(node, f"domain set {node.domain} --audience chat", code=2)
+        assert "specify --token-key-file" in xmpp(node, f"domain set {node.domain} --audience chat", code=2)
         assert tokens("--token-key-file -", OLD) == {"keys": {"key": OLD}, "issuers": ["app"]}
         rules = {"issuers": ["app"], "audiences": ["chat"], "algorithm": "HS256", "room_optional": True}
         assert tokens("--audience chat --algorithm HS256 --room-optional") == {"keys": {"key": OLD}, **rules}

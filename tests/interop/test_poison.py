@@ -123,7 +123,7 @@ async def test_a_stanza_that_other_members_have_applied_is_not_skipped(site: Sit
         faulty.setenv("XMPP_TEST_POISON", "1")
         restart()
     _, step, _ = await poison(site, "panic", (1, 3))
-    assert "would make the states differ" in site.refused(3, "cluster", "skip", step, "--force")
+    assert "would make the members' states diverge" in site.refused(3, "cluster", "skip", step, "--force")
     restart()
     await agree(site)
     assert len(await inbox(site, 3)) == 3

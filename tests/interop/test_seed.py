@@ -466,7 +466,7 @@ def test_a_lone_node_that_is_not_taken_in_has_all_that_it_had(deployment, tmp_pa
         text = file.read_text()
         file.write_text(text + "[")
         done = deployment.try_xmpp(host, "disable", **other)
-        assert done.returncode != 0 and "is not TOML" in done.stderr, done
+        assert done.returncode != 0 and "is not valid TOML" in done.stderr, done
         file.write_text(text.replace('"xmpp9"', '"xmpp8"'))
         deployment.xmpp(host, "disable", **other)
         done = deployment.try_xmpp(host, "enable", **other)

@@ -91,7 +91,7 @@ async def test_who_may_log_in(cluster):
         alert, said = page.get_by_role("alert"), []
         while not said or not said[-1].startswith("Too many"):
             await at.log_in(password="wrong horse")
-            await expect(alert).to_have_text(re.compile("The name or the password is wrong.|Too many attempts have failed. Wait .+"))
+            await expect(alert).to_have_text(re.compile("Incorrect name or password.|Too many attempts have failed. Wait .+"))
             said.append(await alert.inner_text())
             assert len(said) < 10, said
         assert len(said) > 3, said
@@ -130,7 +130,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
         at = await visit(of_node(cluster, node))
         page = await at.log_in()
         headline, failed = page.locator("#headline"), page.locator("#failed")
-        await expect(headline).to_have_text(f"{leader.name} leads the cluster. All 3 members are reachable.")
+        await expect(headline).to_have_text(f"{leader.name} is the leader. All 3 members are reachable.")
         for row in ROWS:
             await expect(page.locator("#general dt", has_text=row).first).to_be_visible()
         for card in CARDS:
@@ -141,7 +141,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
 
         # The page was loaded once: what it shows from here on came by events.
         await page.evaluate("window.loaded = 'once'")
-        others = f"^({node.name}|{other.name}) leads the cluster."
+        others = f"^({node.name}|{other.name}) is the leader."
         leader.kill()
         await expect(headline).to_have_text(re.compile(others))
         await cluster.whole()
@@ -160,7 +160,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
                 await expect(page.locator("#faults")).to_contain_text("the quorum is lost")
                 await expect(page.locator("#general")).to_contain_text("no contact with a leader and its quorum")
                 await at.shot("status-failed")
-        await expect(headline).to_have_text(re.compile("leads the cluster. All 3 members are reachable.$"), timeout=30_000)
+        await expect(headline).to_have_text(re.compile("is the leader. All 3 members are reachable.$"), timeout=30_000)
         await expect(failed).to_be_empty()
         await expect(page.locator("#who .cross")).to_have_count(0)
         assert await page.evaluate("window.loaded") == "once"
@@ -275,24 +275,24 @@ async def test_the_log_is_filtered_exported_and_cleared(cluster):
 
         # A line that comes now is shown now.
         log_in(node.web)
-        await expect(rows.first).to_contain_text("logged in to the web page")
+        await expect(rows.first).to_contain_text("web login succeeded")
 
         status, _, _ = ask(node.web, "/login", "POST", {"name": "nobody", "password": "x" * 9})
         assert status == 401
         await page.get_by_label("Minimum logging level").select_option("WARN")
-        await page.get_by_label("Message contains").fill("log-in")
+        await page.get_by_label("Message contains").fill("login")
         await page.get_by_role("button", name="Filter").click()
-        await expect(page).to_have_url(re.compile("level=WARN&text=log-in$"))
+        await expect(page).to_have_url(re.compile("level=WARN&text=login$"))
         await at.live()
-        await expect(rows.first).to_contain_text("log-in to the web page refused")
+        await expect(rows.first).to_contain_text("web login failed")
         for text in await rows.all_inner_texts():
-            assert re.search("WARN|ERROR", text) and "log-in" in text, text
+            assert re.search("WARN|ERROR", text) and "login" in text, text
 
         lines = [json.loads(line) for line in (await exported(page, "Export as JSON lines", "log.jsonl")).splitlines()]
-        assert lines and all(line["level"] in ("WARN", "ERROR") and "log-in" in line["message"] for line in lines)
+        assert lines and all(line["level"] in ("WARN", "ERROR") and "login" in line["message"] for line in lines)
         await at.to("/logs")
         text = await exported(page, "Export as text", "log.txt")
-        assert re.search(r'^\d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d INFO  logged in to the web page', text, re.MULTILINE), text
+        assert re.search(r'^\d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d INFO  web login succeeded', text, re.MULTILINE), text
 
         kept = len(text.splitlines())
         await page.get_by_role("button", name="Clear the log").click()
@@ -335,7 +335,7 @@ async def test_without_scripts_everything_but_the_following_works(cluster):
     async with browser(cluster) as visit:
         at = await visit(of_node(cluster, cluster.nodes[0]), scripts=False)
         page = await at.log_in()
-        await expect(page.locator("#headline")).to_contain_text("leads the cluster")
+        await expect(page.locator("#headline")).to_contain_text("is the leader")
         await expect(page.locator("#live")).to_have_text(re.compile(r"^As of \d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d UTC$"))
         await page.get_by_role("link", name="Logs").click()
         await page.get_by_label("Message contains").fill("no line has this text")

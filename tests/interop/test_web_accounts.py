@@ -42,7 +42,7 @@ def test_changes_reach_every_member_also_one_that_was_down_and_a_restored_cluste
 
     site.do(3, "disable")
     said = site.run(3, "web", "passwd", "admin", given=PASSWORD).stdout
-    assert "no other member has this change, because the node does not answer" in said
+    assert "this change applies only to this node, because the node does not answer" in said
     assert "--force" in site.refused(1, "web", "remove", "odl")
     assert site.do(1, "web", "remove", "old")["replicated"]
     wait(lambda: not is_valid(pages(site, 2), of_old), "the removal ends the session")

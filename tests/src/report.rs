@@ -146,7 +146,7 @@ pub async fn conclude(
         Err(error) => vec![format!("{error:#}")],
     };
     for complaint in &complaints {
-        eprintln!("NOT WELL: {complaint}");
+        eprintln!("FAILED: {complaint}");
     }
     ExitCode::from(u8::from(!complaints.is_empty()))
 }

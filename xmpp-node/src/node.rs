@@ -273,7 +273,7 @@ impl Node {
             }
             Err(faults) => {
                 let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
-                warn!(?faults, "certificates not reloaded");
+                warn!(?faults, "cannot reload the certificates");
                 faults
             }
         }

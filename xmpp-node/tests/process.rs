@@ -82,7 +82,7 @@ fn check_tells_every_fault_with_file_key_and_reason() {
     let output = node(&["--check", "--config", &path(&dir)]);
     let told = String::from_utf8_lossy(&output.stderr).into_owned();
     let keys = [
-        "limits.max_depth: 1 is out of bounds",
+        "limits.max_depth: 1 is out of range",
         "component.certificate: ",
         "peer.key: ",
     ];
@@ -140,7 +140,7 @@ fn a_node_stops_when_whoever_started_it_is_gone() {
     while !line().contains("name=\"xmpp1\"") {}
     assert!(node.try_wait().expect("it is ours").is_none());
     drop(node.stdin.take());
-    while !line().contains("standard input ended: stopping") {}
+    while !line().contains("standard input was closed; stopping") {}
     let status = node.wait().expect("it is ours");
     assert_eq!(status.code(), Some(0));
 }

@@ -17,7 +17,7 @@ pub(super) fn remove_ghost(names: &Names, view: &View, group: &Group) -> Option<
             id: ghost.id,
         },
         format!(
-            "member {} is unreachable, and its name is not a pod name of this cluster",
+            "member {} is unreachable, and its name does not match any pod of this cluster",
             ghost.name
         ),
     ))
@@ -82,7 +82,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             return Some(wait(
                 Waiting::Members,
                 format!(
-                    "scaling down depends on {}, which {}",
+                    "scaling down is waiting for {}, which {}",
                     weak.name,
                     weak.weakness()
                 ),
@@ -97,7 +97,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
         if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
             let why = format!(
-                "scaling down depends on {}, but its PersistentVolumeClaim was deleted",
+                "scaling down is waiting for {}, but its PersistentVolumeClaim was deleted",
                 pod.name
             );
             return Some(wait(Waiting::Members, why));

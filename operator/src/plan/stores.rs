@@ -23,7 +23,9 @@ pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {
         }
         (Step::DeleteVolume { claim, .. }, _) => {
             let lack = stores.lacks(|_| false).into_iter().next();
-            lack.map(|lack| format!("claim {claim} of a removed member is kept because {lack}"))
+            lack.map(|lack| {
+                format!("PersistentVolumeClaim {claim} of a removed member is kept because {lack}")
+            })
         }
         _ => None,
     };

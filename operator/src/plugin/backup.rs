@@ -132,7 +132,7 @@ async fn download(
 ) -> Result<u8, Failure> {
     if path == Path::new("-") || path.symlink_metadata().is_ok() {
         return Err(Failure::usage(
-            format!("{} is not a new file", path.display()),
+            format!("{} already exists or is not a file name", path.display()),
             "specify a file that does not exist yet",
         ));
     }

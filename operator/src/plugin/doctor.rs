@@ -92,7 +92,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
     let unhandled = picture.resource.status.is_none().then(|| Finding {
         code: "not_handled".to_owned(),
         severity: Severity::Fault,
-        what: "no operator has observed the resource yet".to_owned(),
+        what: "no operator has processed this resource yet".to_owned(),
         object: object.clone(),
         evidence: Vec::new(),
         fix: "check that the operator is running and that watchNamespaces includes this namespace"

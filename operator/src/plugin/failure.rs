@@ -77,7 +77,7 @@ impl Failure {
             Some(403) => Self::new(Kind::Forbidden, format!("{what}: forbidden: {said}"), ROLE),
             Some(404) => Self::new(
                 Kind::Failed,
-                format!("{what}: it does not exist: {said}"),
+                format!("{what}: not found: {said}"),
                 "run `kubectl get xmc --all-namespaces` to list all clusters, and use -n to \
                  select a namespace",
             ),

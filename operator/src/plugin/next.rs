@@ -69,11 +69,11 @@ fn render(picture: &Picture, next: &Next<'_>) -> String {
     }
     match (&next.now, &next.unknown) {
         (Some(now), _) => {
-            text += &format!("Due now             : {}: {}\n", now.step, now.message);
+            text += &format!("Next step           : {}: {}\n", now.step, now.message);
             text += &format!("Pods                : {} desired\n", now.replicas);
         }
         (None, _) => {
-            text += "Due now             : not known, since some objects could not be read\n"
+            text += "Next step           : unknown, because some objects could not be read\n"
         }
     }
     text + &unseen(picture)

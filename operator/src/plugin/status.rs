@@ -182,7 +182,7 @@ fn members_table(picture: &Picture, view: &View) -> String {
             .or_else(|| member.silent.map(str::to_owned))
             .or_else(|| {
                 let node = member.says.filter(|node| !node.ready.ok)?;
-                Some(node.ready.reason.clone())
+                Some(xmpp_node_api::status::reason::explained(&node.ready.reason).to_owned())
             });
         let cells = match member.says {
             Some(node) => [

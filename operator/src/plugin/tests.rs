@@ -149,7 +149,7 @@ fn who_may_not_ask_members_sees_the_rest_and_is_told_so() {
     assert!(!json.found && told[0]["code"] == "not_seen", "{told}");
     let next = next::answer(&picture, Output::Text).text;
     assert!(
-        next.contains("Reported by operator: Rest") && next.contains("not known"),
+        next.contains("Reported by operator: Rest") && next.contains("unknown"),
         "{next}"
     );
 }
@@ -295,7 +295,7 @@ fn failures_name_object_cause_and_next_step() {
     assert_eq!(failure.exit_code(), 1);
     let text = failure.to_string();
     assert!(
-        text.starts_with("Error: get XmppCluster xmpp in namespace calls: it does not exist"),
+        text.starts_with("Error: get XmppCluster xmpp in namespace calls: not found"),
         "{text}"
     );
     assert!(text.contains("\nFix: run `kubectl get xmc"), "{text}");

@@ -38,7 +38,13 @@ impl Reconciler {
             }
             Ok(Taken::Yes) => {
                 let namespace = &ctx.cluster.names.namespace;
-                info!(cluster, namespace, step, why = plan.why, "step taken");
+                info!(
+                    cluster,
+                    namespace,
+                    step,
+                    why = plan.why,
+                    "completed a reconciliation step"
+                );
                 self.metrics.stepped(step);
                 let event = NewEvent {
                     warning: false,
@@ -51,7 +57,7 @@ impl Reconciler {
             }
             // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
-                info!(cluster, step, %error, "not done yet");
+                info!(cluster, step, %error, "the step did not complete and will be retried");
                 let why = format!("{} (last attempt: {error})", plan.why);
                 Ok((Plan { why, ..plan }, true))
             }

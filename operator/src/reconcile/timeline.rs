@@ -46,8 +46,7 @@ impl Reconciler {
                 warning: false,
                 reason: "StateRewound".to_owned(),
                 subject: String::new(),
-                note: "the cluster was reset to an earlier state: the operator is reapplying passwords and \
-                 removals from the spec"
+                note: "the cluster's data was rolled back to an earlier state: the operator is reapplying passwords and removals from the spec"
                     .to_owned(),
             };
             self.access.publish(ctx.resource, event).await;

@@ -255,7 +255,7 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
     };
     let name = claim.name();
     let message =
-        format!("claim {name} stays at {has}, though {field}.size is {size}: {said}: {fix}");
+        format!("claim {name} is still {has}, although {field}.size is {size}: {said}: {fix}");
     ("VolumeNotGrown", message)
 }
 
@@ -326,7 +326,7 @@ mod tests {
         let (reason, message) = told("1Gi").expect("it is smaller");
         assert_eq!(reason, "VolumeGrowing");
         assert!(
-            message.contains("data-xmpp-0 has 1Gi and should have 2Gi"),
+            message.contains("data-xmpp-0 has a capacity of 1Gi, but 2Gi is requested"),
             "{message}"
         );
         assert_eq!(told("2048Mi"), None);

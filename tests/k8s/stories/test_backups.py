@@ -99,7 +99,7 @@ def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed: Bed, cluster:
         return condition["reason"] == "MajorityLost" and condition["message"]
 
     message = eventually(told, "the condition says what is lost", within=RESTORED)
-    assert all(name in message for name in lost) and f"{leader} led the cluster" in message
+    assert all(name in message for name in lost) and f"{leader} was the last leader" in message
     assert cluster.condition("Available")["status"] == "False"
     command = re.search("`(.+)`", message)[1]
     bed.kubectl(*shlex.split(command)[1:])

@@ -119,7 +119,7 @@ async fn a_certificate_that_is_trusted_before_it_is_shown_replaces_another_witho
     let lost = || -> Result<usize> {
         let logs = (0..NODES.len()).map(|node| lab.log(node));
         let logs = logs.collect::<Result<Vec<_>>>()?.concat();
-        Ok(logs.matches("link down").count())
+        Ok(logs.matches("peer connection lost").count())
     };
     let (before, lost_before) = (lab.status(node).await?, lost()?);
     issue(&dir, "next")?;

@@ -118,8 +118,8 @@ pub enum AddressError {
 impl fmt::Display for AddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Host => "not a host name or IP address (write host:port, IPv6 in brackets)",
-            Self::NoPort => "the port is missing (write host:port)",
+            Self::Host => "not a valid host name or IP address (use HOST:PORT, with IPv6 addresses in brackets)",
+            Self::NoPort => "the port is missing (use HOST:PORT)",
             Self::Port => "the port is not a number from 1 to 65535",
         })
     }

@@ -460,7 +460,7 @@ mod listen_or_off {
             return Ok(None);
         }
         text.parse().map(Some).map_err(|_| {
-            D::Error::custom("not an IP address and port such as \"[::]:8443\", nor \"off\"")
+            D::Error::custom("must be an IP address and port such as \"[::]:8443\", or \"off\"")
         })
     }
 }

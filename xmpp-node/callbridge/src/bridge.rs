@@ -174,7 +174,7 @@ impl Bridge {
             .await
             .is_err()
         {
-            tracing::warn!("stopped before everything sent was accepted");
+            tracing::warn!("the bridge stopped before the server accepted all sent stanzas");
             self.shared.outbox.bury();
             // Otherwise the task would continue beside the next bridge of this name.
             self.kill.cancel();

@@ -341,7 +341,7 @@ pub enum ConfigError {
     #[error("the list of servers is empty")]
     NoServers,
     /// Not a host with a port.
-    #[error("{0:?} is not a host with a port")]
+    #[error("{0:?} is not a valid HOST:PORT address")]
     HostPort(String),
     /// A bound is zero.
     #[error("{0} must not be zero")]

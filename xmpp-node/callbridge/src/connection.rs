@@ -223,7 +223,7 @@ fn receive_element(
         tracing::debug!(
             name = element.name(),
             namespace = element.ns(),
-            "ignored an element that is no stanza"
+            "ignored an element that is not a stanza"
         );
         return Ok(());
     };

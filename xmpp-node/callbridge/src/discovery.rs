@@ -54,7 +54,7 @@ impl Discovery {
                 if self.last.is_empty() {
                     return Err(error);
                 }
-                tracing::warn!(%error, "DNS failed, using its former answer");
+                tracing::warn!(%error, "DNS lookup failed; using the previous result");
                 Ok(self.last.clone())
             }
             Err(error) => Err(error),
@@ -187,7 +187,7 @@ pub enum DiscoveryError {
         host: String,
     },
     /// DNS did not answer or refused the request.
-    #[error("DNS did not answer for {name}: {source}")]
+    #[error("DNS lookup for {name} failed: {source}")]
     Unanswered {
         /// The requested name.
         name: String,

@@ -37,7 +37,7 @@ pub enum Failure {
     #[error("the server rejected the bridge's name or secret")]
     Authentication,
     /// A step of the negotiation took too long.
-    #[error("no answer while {0}")]
+    #[error("timed out while {0}")]
     TimedOut(&'static str),
     /// The server ended the stream with this error.
     #[error("the server ended the stream: {0}")]

@@ -46,7 +46,10 @@ async fn main() -> ExitCode {
     match run(arguments).await {
         Ok(0) => ExitCode::SUCCESS,
         Ok(unaccepted) => {
-            tracing::error!(unaccepted, "stopped with stanzas that were not accepted");
+            tracing::error!(
+                unaccepted,
+                "stopped before the server accepted all sent stanzas"
+            );
             ExitCode::FAILURE
         }
         Err(error) => {
@@ -73,7 +76,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<u64> {
         watch(&bridge);
         tokio::select! {
             probed = probe(&jid, &bridge, &mut receiver) => probed?,
-            () = shutdown.cancelled() => anyhow::bail!("interrupted before a message came back"),
+            () = shutdown.cancelled() => anyhow::bail!("interrupted before the test message was received"),
         }
         return Ok(bridge.stop().await);
     }
@@ -109,7 +112,7 @@ async fn probe(jid: &str, bridge: &Bridge, receiver: &mut Receiver) -> anyhow::R
             if incoming.kind == Kind::Message && incoming.id().as_deref() == Some(&id) {
                 // The message may also come back as an error.
                 let error = incoming.stanza_type().as_deref() == Some("error");
-                anyhow::ensure!(!error, "the message came back as an error");
+                anyhow::ensure!(!error, "the test message was returned with an error");
                 return Ok(());
             }
         }
@@ -117,9 +120,12 @@ async fn probe(jid: &str, bridge: &Bridge, receiver: &mut Receiver) -> anyhow::R
     };
     match tokio::time::timeout(PROBE, round_trip).await {
         Ok(outcome) => outcome?,
-        Err(_) => anyhow::bail!("no message came back within {} s", PROBE.as_secs()),
+        Err(_) => anyhow::bail!(
+            "the test message was not received within {} s",
+            PROBE.as_secs()
+        ),
     }
-    tracing::info!("the message came back");
+    tracing::info!("the test message was received");
     Ok(())
 }
 

@@ -75,7 +75,7 @@ impl Runner {
             let ended = tokio::select! {
                 ended = &mut bridge => ended,
                 _ = changed.changed() => {
-                    tracing::info!("settings changed: the bridge starts anew");
+                    tracing::info!("settings changed; restarting the bridge");
                     stop.cancel();
                     bridge.await
                 }
@@ -86,7 +86,7 @@ impl Runner {
                     if count > 0 {
                         tracing::error!(
                             count,
-                            "a bridge ended with stanzas that were not accepted"
+                            "the bridge stopped before the server accepted all sent stanzas"
                         );
                     }
                     if !stop.is_cancelled() {
@@ -139,7 +139,7 @@ impl Runner {
         let config = self.arguments.config()?;
         let told = told(&config);
         if told.servers == Ok(1) {
-            tracing::warn!("one server address is set: there is no failover");
+            tracing::warn!("only one server address is set, so there is no failover");
         }
         let show = |bridge: &Bridge| {
             started(bridge);

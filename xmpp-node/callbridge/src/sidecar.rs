@@ -198,7 +198,7 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
             Ok((stream, _)) => stream,
             Err(error) => {
                 if let Some(unsaid) = failures.tell() {
-                    tracing::warn!(%error, unsaid, "cannot accept");
+                    tracing::warn!(%error, unsaid, "cannot accept a connection");
                 }
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
@@ -211,7 +211,7 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
             let _ = stream.set_nodelay(true);
             let local = match Local::authenticate(stream, &settings, &token()).await {
                 Ok(local) => local,
-                Err(error) => return tracing::warn!(%error, "local component refused"),
+                Err(error) => return tracing::warn!(%error, "rejected the local component"),
             };
             match tokio::time::timeout(TURN, turn.acquire_owned()).await {
                 // Sending fails only when the side-car stops.
@@ -220,7 +220,7 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
                     let text = "another component is connected";
                     let conflict = StreamError::new(StreamCondition::Conflict).with_text(text);
                     let error = local.refuse(LocalError::Refused(conflict)).await;
-                    tracing::warn!(%error, "local component refused");
+                    tracing::warn!(%error, "rejected the local component");
                 }
             }
         });
@@ -237,7 +237,9 @@ struct Arrival {
 fn token() -> String {
     let mut bytes = [0_u8; 16];
     if SystemRandom::new().fill(&mut bytes).is_err() {
-        tracing::error!("the system has no randomness: stream ids are predictable");
+        tracing::error!(
+            "the system's random number generator failed, so stream IDs are predictable"
+        );
     }
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

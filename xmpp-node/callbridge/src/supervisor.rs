@@ -284,7 +284,7 @@ impl Supervisor {
             tracing::warn!(
                 sent_again,
                 count_known,
-                "the server did not know the session any more"
+                "the session has expired on the server and cannot be resumed"
             );
             shared.emit(Event::ResumptionFailed {
                 sent_again,
@@ -335,7 +335,7 @@ impl Supervisor {
         let last = shared.status.borrow().last_failure.clone();
         let stanza = self.state.accepting(|session| session.give_up_first());
         if let (Some(stanza), Some(last)) = (stanza, last) {
-            tracing::error!(failure = %last.failure, bytes = stanza.len(), "a stanza ended two streams, given up");
+            tracing::error!(failure = %last.failure, bytes = stanza.len(), "dropped a stanza that caused two stream errors");
             count(&shared.tally.given_up, 1);
             shared.emit(Event::GivenUp {
                 stanza,

@@ -172,7 +172,7 @@ impl AbuseCommand {
                 let what = format!("the offline messages{sender} for {}", user.jid);
                 if consent.is_needed() && user.waiting > 0 {
                     confirm(&format!(
-                        "This permanently erases {what}, who has {} in total",
+                        "This permanently erases {what}; the user has {} offline messages in total",
                         user.waiting
                     ))?;
                 }

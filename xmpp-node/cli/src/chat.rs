@@ -81,7 +81,10 @@ impl ChatCommand {
                 let targets = shortened(&before, upload.as_ref(), &wanted);
                 let what: Vec<String> = targets.iter().map(ErasureTarget::described).collect();
                 let erasure = Erasure {
-                    warning: format!("The shorter retention removes {}", what.join(" and ")),
+                    warning: format!(
+                        "The shorter retention period deletes {}",
+                        what.join(" and ")
+                    ),
                     targets: &targets,
                     rooms: &[],
                     word: "erase",
@@ -118,7 +121,7 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
         Some(level) if level.current >= needed => Ok(()),
         Some(level) => Err(Failure::refused(
             format!(
-                "{what} needs level {needed}, but the cluster has level {}",
+                "{what} requires cluster feature level {needed}, but the cluster is at level {}",
                 level.current
             ),
             match level.blocked_by.is_empty() {

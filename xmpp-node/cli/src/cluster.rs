@@ -151,7 +151,7 @@ impl ClusterCommand {
                 None => join::through(client, address, Vec::new(), output).await,
             },
             Self::Reach { addresses } => {
-                let text = "the members have reconnected and will share their new addresses with the others";
+                let text = "the members are connected again, and the other members will learn their new addresses";
                 done(client, output, &Request::Reach { addresses }, text).await
             }
             Self::Recover { yes, discard } => recover::recover(client, yes, discard, output).await,

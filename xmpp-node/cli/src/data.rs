@@ -4,6 +4,7 @@ mod batches;
 mod export;
 mod import;
 mod report;
+mod wording;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -59,7 +60,9 @@ async fn call<C: Call + Clone>(
     loop {
         let answer = client.request(request.clone()).await;
         let is_temporary = match &answer {
-            Err(ClientError::Unreachable { obstacle, .. }) => *obstacle == Obstacle::Silence,
+            Err(ClientError::Unreachable { obstacle, .. }) => {
+                matches!(obstacle, Obstacle::Silence | Obstacle::Unresponsive)
+            }
             Err(ClientError::Refused(it)) => matches!(
                 it.code,
                 ErrorCode::NotLeader | ErrorCode::Unavailable | ErrorCode::Timeout

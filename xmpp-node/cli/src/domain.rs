@@ -4,6 +4,7 @@ pub(super) mod directory;
 mod shown;
 pub(super) mod tokens;
 
+use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -11,6 +12,7 @@ use xmpp_node_api::admin::{
     Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Secret,
     Settings, call,
 };
+use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
@@ -115,6 +117,7 @@ impl DomainCommand {
             (None, None, Some(command)) => command.execute(&target.client()?, output).await,
             (Some(domain), name, None) => {
                 managed::refuse("spec.domain")?;
+                confirm_single_label(&domain)?;
                 FirstDomain { domain, name }.execute(&target.home()?, output)
             }
             _ => Err(Failure::Usage(
@@ -123,6 +126,19 @@ impl DomainCommand {
             )),
         }
     }
+}
+
+/// At a terminal, a name without a dot is more likely a mistyped subcommand than a domain.
+fn confirm_single_label(domain: &str) -> Result<(), Failure> {
+    let is_doubtful =
+        !domain.contains('.') && domain != "localhost" && served_domain_fault(domain).is_none();
+    if !is_doubtful || !std::io::stdin().is_terminal() {
+        return Ok(());
+    }
+    let warning = format!(
+        "`{domain}` is not a subcommand of `xmpp domain`, so it would become this node's domain"
+    );
+    prompt::confirmed(&warning, "yes", "a dot to the domain")
 }
 
 impl Further {
@@ -254,7 +270,7 @@ impl Change {
                 && before.directory.is_none()
             {
                 return Err(Failure::Usage(
-                    "users rejected by the directory, including imported users who have left, would keep their passwords: add --passwords=false to disable password login, or --passwords to keep it for bots"
+                    "password login would stay enabled, so users that the directory rejects could still log in with a stored password: add --passwords=false to disable password login, or --passwords to keep it (for example, for bots)"
                         .to_owned(),
                 ));
             }

@@ -50,7 +50,7 @@ pub(super) async fn disable(home: &Home, output: Output) -> Result<Answer, Failu
 
 /// A client of the node in this directory.
 pub(super) fn client(home: &Home) -> AdminClient {
-    AdminClient::new(Endpoint::Socket(home.socket()))
+    AdminClient::new(Endpoint::Socket(home.socket())).with_watchdog()
 }
 
 /// Stops the node and disables its unit. Returns whether it ran.
@@ -123,7 +123,7 @@ fn complete(home: &Home) -> Result<(), Failure> {
     };
     Err(Failure::refused(
         format!("no {what} is set"),
-        format!("{next}, then xmpp enable"),
+        format!("run `{next}`, then `xmpp enable`"),
     ))
 }
 

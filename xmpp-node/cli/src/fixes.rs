@@ -49,6 +49,9 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
 pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
     match obstacle {
         Obstacle::Silence => managed::start(),
+        Obstacle::Unresponsive => {
+            "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary; a requested change may still take effect when the node resumes"
+        }
         Obstacle::Permission => {
             "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)"
         }

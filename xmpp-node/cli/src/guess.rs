@@ -7,6 +7,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use clap::Command;
+use xmpp_node_client::nearest::is_typo;
 
 use crate::Failure;
 
@@ -58,6 +59,17 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
                 return Err(unknown(fix.to_owned()));
             }
             next = meant(command, &word);
+            if next.is_none()
+                && path == "xmpp domain"
+                && let Some(similar) = similar(command, &word)
+            {
+                return Err(Failure::Misuse {
+                    message: "unknown command; nothing was changed".to_owned(),
+                    fix: format!(
+                        "did you mean `{path} {similar}`? To use that word as the node's domain, run `{path} -- <domain>`"
+                    ),
+                });
+            }
             if next.is_none() && verb.is_some() && root.get_name() == "xmpp" {
                 return Err(unknown(format!(
                     "run `{path} --help` for usage and examples"
@@ -141,6 +153,13 @@ fn meant<'a>(command: &'a Command, word: &str) -> Option<&'a Command> {
         .into_iter()
         .flatten()
         .find_map(|it| command.find_subcommand(it))
+}
+
+/// The subcommand that a word without a dot is a typo of.
+fn similar<'a>(command: &'a Command, word: &str) -> Option<&'a str> {
+    let word = word.to_lowercase();
+    let mut names = command.get_subcommands().map(Command::get_name);
+    names.find(|name| !word.contains('.') && (word == *name || is_typo(&word, name)))
 }
 
 fn standard_verb(word: &str) -> Option<&'static str> {
@@ -325,6 +344,12 @@ mod tests {
             ("cluster delete", "cluster remove"),
             ("domain delete", "domain remove"),
             ("domain lst", "domain list"),
+            ("domain lisr", "domain list"),
+            ("domain LIST", "domain list"),
+            ("domain hsow", "domain show"),
+            ("domain ste", "domain set"),
+            ("domain addd", "domain add"),
+            ("domain rmoev", "domain remove"),
             ("backup shwo", "backup show"),
             ("abuse ls", "abuse top"),
             ("cluster members", "cluster status"),
@@ -348,12 +373,30 @@ mod tests {
     }
 
     #[test]
+    fn logs_and_configuration_have_hints() {
+        for (words, expected) in [
+            (["log", "logs"], ["`journalctl --unit", "`kubectl logs"]),
+            (["config", "settings"], ["node.toml", "XmppCluster"]),
+        ] {
+            for word in words {
+                let text = guessed(word).expect_err(word).print(Output::Text);
+                let heading = format!("Error: `xmpp {word}` is not a command\n");
+                assert!(text.starts_with(&heading), "{text}");
+                assert!(expected.iter().all(|it| text.contains(it)), "{text}");
+            }
+        }
+    }
+
+    #[test]
     fn values_aliases_and_misspellings_are_left_to_the_parser() {
         for line in [
             "user add delete",
             "user list help",
             "domain localhost",
+            "domain intranet",
+            "domain li.st",
             "domain -- info",
+            "domain -- shop",
             "backup keys",
             "backup -",
             "room destroy a",

@@ -58,7 +58,7 @@ impl ImportCommand {
             let two = |bridge: &&Bridge| bridge.old_secret.is_some() && bridge.secret.is_some();
             let notes = found.bridges.iter().filter(two).map(|bridge| {
                 format!(
-                    "bridge {}: the old secret is not in the manifest, because a Secret holds only one; make sure that the bridge uses the new secret",
+                    "bridge {}: the manifest contains only the new secret, not the old one; make sure that the bridge uses the new secret",
                     bridge.name
                 )
             });

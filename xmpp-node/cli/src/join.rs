@@ -128,7 +128,7 @@ async fn give_up(
     if !discard && (users > 0 || rooms > 0 || waiting > 0) {
         return Err(Failure::refused(
             format!(
-                "this node has run standalone, and its {users} user(s), {rooms} persistent room(s) and {waiting} waiting stanza(s) would be lost"
+                "this node has run standalone, and its {users} user(s), {rooms} persistent room(s) and {waiting} queued stanza(s) would be lost"
             ),
             "add --discard to delete this data; to keep it, create the cluster on this node with `xmpp cluster initialize`",
         ));

@@ -121,7 +121,7 @@ pub(super) async fn raise(
     let Some(to) = levels.target() else {
         return Answer::of(output, level, || {
             format!(
-                "Success: the cluster has level {}, the highest that {} supports\n",
+                "Success: the cluster is at level {}, the highest that {} supports\n",
                 level.current, status.version
             )
         });
@@ -145,7 +145,7 @@ pub(super) async fn raise(
     for to in level.current + 1..to {
         client.call(&Request::RaiseLevel { to }).await?;
     }
-    let text = format!("the cluster has level {to}");
+    let text = format!("the cluster is at level {to}");
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
 

@@ -82,7 +82,7 @@ fn read<T>(
     match parse(&name, &bytes) {
         Ok(secret) => Ok(secret),
         Err(TextFault::Empty) => Err(Failure::Usage(format!(
-            "{name}: holds no secret; enter the secret at a terminal, or pass it in a file or pipe"
+            "{name}: contains no secret; enter the secret at a terminal, or pass it in a file or pipe"
         ))),
         Err(fault) => Err(Failure::Usage(format!("{name}: {fault}"))),
     }

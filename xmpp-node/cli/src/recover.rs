@@ -39,7 +39,7 @@ pub(super) async fn recover(
     Answer::of(output, &response, || {
         let gap = match survivors.store_lacks {
             0 => String::new(),
-            lacks => format!(", without {lacks} records that were missing from its store"),
+            lacks => format!("; {lacks} records were missing from its store and are lost"),
         };
         format!(
             "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
@@ -80,16 +80,16 @@ mod tests {
             until: "2026-12-21T10:00:00Z".parse().ok(),
             others: vec![other],
         };
-        assert!(warning(&survivors).contains("has everything that was accepted, unless"));
+        assert!(warning(&survivors).contains("has all accepted data, unless"));
         survivors.led = false;
         let text = warning(&survivors);
         assert!(text.contains("until 2026-Dec-21 10:00:00 UTC"), "{text}");
         assert!(text.contains("If xmpp2 come back"), "{text}");
         survivors.until = None;
-        assert!(warning(&survivors).contains("unknown how current"));
+        assert!(warning(&survivors).contains("unknown whether"));
         survivors.lacks = 7;
-        assert!(warning(&survivors).contains("lacks at least 7 entries"));
+        assert!(warning(&survivors).contains("is missing at least 7 log entries"));
         survivors.store_lacks = 9;
-        assert!(warning(&survivors).contains("its store lacks 9 records"));
+        assert!(warning(&survivors).contains("its store is missing 9 records"));
     }
 }

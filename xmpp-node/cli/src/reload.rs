@@ -41,7 +41,7 @@ fn warnings(reloaded: &Reloaded) -> String {
     };
     let overridden = reloaded.overridden.iter().map(|it| {
         format!(
-            "Warning: {it}; a restart does not change that\nFix: {}\n",
+            "Warning: {it}; restarting the node does not apply the file's value\nFix: {}\n",
             managed::advice(&it.fix)
         )
     });

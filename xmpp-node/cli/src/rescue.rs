@@ -50,7 +50,7 @@ impl RescueCommand {
             let cause = why.split("; ").next().unwrap_or(why);
             return Err(Failure::refused(
                 format!(
-                    "only the {stanzas} stanza(s) that were queued at log entry {} are saved: {cause}",
+                    "saved only the {stanzas} stanza(s) that were queued at log entry {}: {cause}",
                     rescued.index
                 ),
                 format!("keep a copy of {} too", dir.display()),
@@ -67,7 +67,7 @@ impl RescueCommand {
                 .iter()
                 .map(|it| format!("Skipped: {it}\n"))
                 .collect();
-            format!("{skipped}Success: {stanzas} waiting stanza(s) are saved in {file}\n")
+            format!("{skipped}Success: saved {stanzas} queued stanza(s) to {file}\n")
         })
     }
 }

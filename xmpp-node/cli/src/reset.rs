@@ -37,7 +37,7 @@ impl ResetCommand {
         if has_store && !self.force {
             return Err(Failure::refused(
                 format!(
-                    "{shown} has a store of history, keys and files, which may be the last complete one"
+                    "{shown} may have the last complete copy of the store (message history, keys and files)"
                 ),
                 "use `xmpp cluster remove`, which checks for other copies first; or add --force once `xmpp store show` reports \"complete\" for the other members",
             ));
@@ -57,7 +57,7 @@ impl ResetCommand {
                 .sum();
             let store = match has_store {
                 true => format!(
-                    " its store of {} with history, keys and files,",
+                    " its store ({} of history, keys and files),",
                     ByteSize(bytes)
                 ),
                 false => String::new(),
@@ -71,7 +71,7 @@ impl ResetCommand {
         enable::stop(home).await?;
         let rescued = rescue::keep_if_differing(&home.state()?).map_err(|error| {
             Failure::refused(
-                format!("the state of {shown} differs from that of the others, and its stanzas cannot be saved: {error}"),
+                format!("the state of {shown} has diverged from the other members, and its stanzas cannot be saved: {error}"),
                 "save the stanzas elsewhere with `xmpp rescue <file>`, then delete divergence.json in the node's directory",
             )
         })?;

@@ -136,7 +136,7 @@ impl RoomCommand {
                 let rooms = list(client).await?;
                 Answer::of(output, &rooms, || {
                     let domain = rooms.domain.as_deref().unwrap_or_default();
-                    format!("Success: chat rooms are at {domain}\n")
+                    format!("Success: chat rooms are served at {domain}\n")
                 })
             }
             Self::Service(command) => command.execute(client, output).await,
@@ -187,7 +187,10 @@ impl RoomCommand {
                     None => list(client).await?,
                 };
                 let pending = match rooms.domain.is_none() && rooms.services.is_empty() {
-                    true => pending_erasures(client).await?,
+                    true => {
+                        crate::status::require_cluster(&client.status().await?)?;
+                        pending_erasures(client).await?
+                    }
                     false => String::new(),
                 };
                 Answer::of(output, &rooms, || {
@@ -339,7 +342,7 @@ fn summary(room: &Room) -> String {
         (room.members_only, "members only"),
         (room.password, "password-protected"),
         (!room.public, "hidden"),
-        (room.locked, "locked until its owner has configured it"),
+        (room.locked, "locked until the owner configures it"),
         (room.ownerless, "without an owner"),
     ];
     let kinds = kinds.into_iter().filter(|(is, _)| *is);
@@ -421,7 +424,7 @@ mod tests {
         };
         let text = render(&details);
         for line in [
-            "Kind      : persistent, hidden, locked until its owner has configured it",
+            "Kind      : persistent, hidden, locked until the owner configures it",
             "Setting   : moderated = true",
             "Occupant  : ann (ann@example.test/r), moderator",
             "Affiliated: ann\u{fffd}\u{fffd}@example.test, owner",

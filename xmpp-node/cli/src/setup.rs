@@ -79,7 +79,9 @@ impl FirstDomain {
                 {
                     let known = known.unwrap_or_default();
                     return Err(Failure::refused(
-                        format!("this node is {known} in cluster {cluster}, and cannot be renamed"),
+                        format!(
+                            "this node is a member of cluster {cluster} under the name {known}, and cannot be renamed"
+                        ),
                         "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
                     ));
                 }
@@ -184,7 +186,7 @@ impl ListenCommand {
         Answer::of(output, &value, || {
             let also = also.iter().map(|address| format!(", also at {address}"));
             let text = format!(
-                "bridges connect to {bridges}, clients to {clients} and {direct}{}; nodes to {advertise}",
+                "bridges connect to {bridges}, clients to {clients} and {direct}{}; other nodes connect to {advertise}",
                 also.collect::<String>()
             );
             success(home, &text)

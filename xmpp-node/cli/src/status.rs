@@ -1,6 +1,8 @@
 //! `xmpp status` prints the status of one node.
 
-use xmpp_node_client::admin::AdminClient;
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::text;
 
 use super::{Answer, Failure, Output};
@@ -10,4 +12,14 @@ pub(super) async fn status(client: &AdminClient, output: Output) -> Result<Answe
     let found = !status.ready.ok || status.ledger.unaccounted != 0;
     let answer = Answer::of(output, &status, || text::node_status(&status))?;
     Ok(Answer { found, ..answer })
+}
+
+/// Fails on a node outside a cluster, where an empty result would be misleading.
+pub(super) fn require_cluster(status: &NodeStatus) -> Result<(), Failure> {
+    if status.cluster_id.is_some() {
+        return Ok(());
+    }
+    let message = format!("{} is not in a cluster yet", status.name);
+    let error = AdminError::new(ErrorCode::NotInitialized, message);
+    Err(ClientError::Refused(error).into())
 }

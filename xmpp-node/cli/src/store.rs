@@ -208,6 +208,12 @@ fn show(status: &NodeStatus, heading: &str, output: Output) -> Result<Answer, Fa
 
 fn text(status: &NodeStatus) -> String {
     let Some(store) = &status.store else {
+        if status.cluster_id.is_none() {
+            return format!(
+                "{} is not in a cluster yet, so it has no store\n",
+                status.name
+            );
+        }
         return format!(
             "The cluster has no store. To create one, {}\n",
             managed::advice("run `xmpp chat enable`")
@@ -218,7 +224,7 @@ fn text(status: &NodeStatus) -> String {
         ("Store", store_text(store)),
         (
             "Records",
-            format!("{} of {} are synced", store.cursor, store.last),
+            format!("{} of {} synced to disk", store.cursor, store.last),
         ),
     ];
     rows.extend(status.journal().map(|it| {
@@ -229,6 +235,14 @@ fn text(status: &NodeStatus) -> String {
     }));
     let others = status.stores().filter(|(name, _)| *name != status.name);
     rows.extend(others.map(|(name, store)| ("Member", format!("{name}: {}", store_text(store)))));
+    let unreachable = status.peers.iter().filter(|it| !it.reachable);
+    rows.extend(unreachable.map(|it| {
+        let text = format!(
+            "{}: unreachable; the state of its store is unknown",
+            it.name
+        );
+        ("Member", text)
+    }));
     rows.iter()
         .map(|(label, value)| format!("{label:<8}: {value}\n"))
         .collect()
@@ -242,12 +256,12 @@ fn usage(storage: &Storage) -> String {
     rows.extend(storage.files.map(|it| {
         let limit = it
             .limit
-            .map(|it| format!(", of {} in total", ByteSize(it)))
+            .map(|it| format!(" (total quota: {})", ByteSize(it)))
             .unwrap_or_default();
         (
             "Files",
             format!(
-                "{} in the store and {} in a bucket{limit}",
+                "{} in the store and {} in the S3 bucket{limit}",
                 ByteSize(it.store_bytes),
                 ByteSize(it.bucket_bytes)
             ),
@@ -268,7 +282,7 @@ fn usage(storage: &Storage) -> String {
     rows.extend(
         storage
             .free_bytes
-            .map(|it| ("Disk", format!("{} are free on this node", ByteSize(it)))),
+            .map(|it| ("Disk", format!("{} free on this node", ByteSize(it)))),
     );
     rows.push((
         "Backup",
@@ -285,5 +299,30 @@ fn usage(storage: &Storage) -> String {
 const POLL: Duration = Duration::from_millis(500);
 /// How long a move waits for the first answer of a database.
 const FIRST_READ: Duration = Duration::from_secs(30);
-const ERASURES: &str = "Removed users and rooms are erased again. Moderated or retracted messages may reappear if the record of their removal was lost; remove them again.\n";
+const ERASURES: &str = "The data of removed users and rooms is erased again. Moderated or retracted messages may reappear if the record of their removal was lost; remove them again.\n";
 const LEFT: &str = "The previous database is not emptied, because it was not copied completely. If that database becomes available, move the store back there to recover the remaining rows.\n";
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node::admin::test_control::status;
+
+    use super::*;
+
+    #[test]
+    fn an_unreachable_member_is_listed() {
+        let mut status = status();
+        status.store = Some(StoreStatus {
+            backend: StoreBackend::Sqlite,
+            state: StoreState::Complete,
+            cause: None,
+            cursor: 7,
+            last: 7,
+            bytes: 0,
+            moving: None,
+        });
+        assert!(!text(&status).contains("unreachable"));
+        status.peers[1].reachable = false;
+        let line = "Member  : xmpp2: unreachable; the state of its store is unknown\n";
+        assert!(text(&status).ends_with(line), "{}", text(&status));
+    }
+}

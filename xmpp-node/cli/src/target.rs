@@ -37,7 +37,7 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn client(&self) -> Result<AdminClient, Failure> {
-        self.endpoint().map(AdminClient::new)
+        Ok(AdminClient::new(self.endpoint()?).with_watchdog())
     }
 
     pub(super) fn endpoint(&self) -> Result<Endpoint, Failure> {
@@ -139,7 +139,7 @@ impl Target {
     fn show(&self) -> Result<Arc<ClientConfig>, Failure> {
         let needed = |file: &Option<PathBuf>, flag: &str| {
             let missing =
-                || Failure::Usage(format!("connecting to an admin port needs {flag} FILE"));
+                || Failure::Usage(format!("connecting to an admin port requires {flag} FILE"));
             file.clone().ok_or_else(missing)
         };
         let files = PeerFiles {

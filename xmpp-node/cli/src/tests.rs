@@ -2,6 +2,7 @@
 
 mod health;
 mod verbs;
+mod watchdog;
 
 use std::sync::Arc;
 
@@ -287,8 +288,7 @@ fn connections_of_a_shared_bridge_are_told_with_their_nodes() {
     };
     bridge.connections = vec![at("xmpp2"), lost, at("xmpp1")];
     let text = text::node_status(&status);
-    let line =
-        "cb1.example.test, shared by 2 connections at xmpp2, xmpp1 (1 lost, may resume), 2 queued";
+    let line = "cb1.example.test, shared by 2 connections at xmpp2, xmpp1 (1 disconnected, resumable), 2 queued";
     assert!(text.contains(line), "{text}");
 }
 
@@ -299,7 +299,7 @@ fn one_nodes_status_is_told_for_people() {
         "Node                  : xmpp3 (0000000000000003)",
         "Uptime                : 1 day, 2 hours",
         "State                 : FOLLOWER, term 4, led by xmpp1",
-        "Votes                 : 3 seen, 2 needed",
+        "Votes                 : 3 voters reachable, 2 required",
         "Unaccounted           : 0",
         "Callbridge            : cb1.example.test, attached to xmpp2 since 2020-Jan-01 00:07:58, 2 queued",
     ] {

@@ -256,9 +256,9 @@ pub(super) fn new_password(file: Option<&Path>) -> Result<Secret, Failure> {
 
 /// Asks for a new password twice, without an echo.
 pub(super) fn asked_for() -> Result<Secret, Failure> {
-    let (first, again) = (unseen("Password: ")?, unseen("Again: ")?);
+    let (first, again) = (unseen("Password: ")?, unseen("Confirm password: ")?);
     if first != again {
-        return Err(Failure::Usage("the two passwords differ".to_owned()));
+        return Err(Failure::Usage("the passwords do not match".to_owned()));
     }
     if first.is_empty() {
         return Err(Failure::Usage("the password is empty".to_owned()));

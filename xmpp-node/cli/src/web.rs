@@ -330,7 +330,7 @@ impl Accounts {
             replicated: self.cluster.is_some(),
         };
         let warning = self.obstacle.map(|it| {
-            format!("Warning: no other member has this change, because {it}. Repeat the command on each member, or later for the whole cluster (a removal then requires --force).\n")
+            format!("Warning: this change applies only to this node, because {it}. Repeat the command on each member, or run it again later to apply it to the whole cluster (a removal then requires --force).\n")
         });
         Answer::of(output, &done, || {
             format!(

@@ -64,7 +64,7 @@ fn each_fault_of_a_bundle_is_named() {
     );
     site.root("young", "Root");
     site.join("young.pem", &["sub.crt", "young.crt"]);
-    site.finds("xmpp.crt young.pem", "has the name of the issuer of");
+    site.finds("xmpp.crt young.pem", "has the same name as the issuer of");
     site.sign_expired("root", "-in sub.csr -out old.crt -extfile ca.ext");
     site.join("old.pem", &["old.crt", "root.crt"]);
     site.finds(
@@ -96,7 +96,10 @@ fn each_fault_of_a_certificate_is_named() {
         "extendedKeyUsage=clientAuth\nsubjectAltName=DNS:example.test\n",
     );
     sign("-days 10 -extfile client.ext", "client.crt");
-    site.finds("client.crt bundle.pem", "is not for servers");
+    site.finds(
+        "client.crt bundle.pem",
+        "is not valid for server authentication",
+    );
     site.finds("sub.crt root.crt", "is a CA certificate");
     let (code, said) = site.pki("match sub.key xmpp.crt");
     assert_eq!(code, 1, "{said}");
@@ -255,7 +258,7 @@ fn a_key_in_place_of_the_name_of_its_file_is_not_printed() {
     let part = key.lines().nth(2).expect("a line");
     for said in said {
         assert!(
-            said.contains("has a private key") && !said.contains(part),
+            said.contains("contains a private key") && !said.contains(part),
             "{said}"
         );
     }

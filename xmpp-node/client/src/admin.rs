@@ -1,6 +1,7 @@
 //! The client of the admin API. It opens a connection for each request, over the unix socket or mutual TLS.
 
 mod backup;
+mod watchdog;
 
 use std::io;
 use std::path::PathBuf;
@@ -53,13 +54,18 @@ impl Endpoint {
 #[derive(Clone, Debug)]
 pub struct AdminClient {
     endpoint: Endpoint,
+    /// See [`Self::with_watchdog`].
+    has_watchdog: bool,
 }
 
 impl AdminClient {
     /// Creates a client of the node at `endpoint`. It connects with each request.
     #[must_use]
     pub const fn new(endpoint: Endpoint) -> Self {
-        Self { endpoint }
+        Self {
+            endpoint,
+            has_watchdog: false,
+        }
     }
 
     /// Sends a request and waits for the response, at most 75 s.
@@ -68,7 +74,8 @@ impl AdminClient {
     /// [`ClientError`].
     pub async fn call(&self, request: &Request) -> Result<Response, ClientError> {
         let exchange = timeout(CONNECT_TIMEOUT + ANSWER_TIMEOUT, self.exchange(request)).await;
-        let exchange = exchange.unwrap_or_else(|_| Err(self.unreachable(&"no answer in time")));
+        let exchange =
+            exchange.unwrap_or_else(|_| Err(self.unreachable(&"timed out waiting for a response")));
         let (ok, body) = exchange?;
         let malformed = |error: serde_json::Error| ClientError::Malformed {
             at: self.endpoint.name(),
@@ -102,7 +109,12 @@ impl AdminClient {
 
     async fn exchange(&self, request: &Request) -> Result<(bool, Bytes), ClientError> {
         let stream = self.open().await?;
-        self.send(stream, request).await
+        let http_request = encode(request).map_err(|e| self.unreachable(&e))?;
+        tokio::select! {
+            biased;
+            outcome = self.send(stream, http_request) => outcome,
+            error = self.watchdog(), if self.has_watchdog => Err(error),
+        }
     }
 
     /// Connects to the node.
@@ -122,18 +134,17 @@ impl AdminClient {
     ) -> Result<T, ClientError> {
         match timeout(CONNECT_TIMEOUT, connecting).await {
             Ok(connected) => connected.map_err(|error| self.failed(&error)),
-            Err(_) => Err(self.unreachable(&"no connection in time")),
+            Err(_) => Err(self.unreachable(&"connection timed out")),
         }
     }
 
     async fn send(
         &self,
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        request: &Request,
+        http_request: hyper::Request<Full<Bytes>>,
     ) -> Result<(bool, Bytes), ClientError> {
         let handshake = http1::handshake(TokioIo::new(stream)).await;
         let (mut sender, connection) = handshake.map_err(|e| self.unreachable(&e))?;
-        let http_request = encode(request).map_err(|e| self.unreachable(&e))?;
         let exchange = async {
             let response = sender
                 .send_request(http_request)
@@ -184,7 +195,7 @@ impl AdminClient {
 pub fn unpack<T: Payload>(at: &str, response: Response) -> Result<T, ClientError> {
     T::unpack(response).ok_or_else(|| ClientError::Malformed {
         at: at.to_owned(),
-        reason: "unexpected type".to_owned(),
+        reason: "unexpected response type".to_owned(),
     })
 }
 
@@ -207,6 +218,8 @@ fn innermost(error: &hyper::Error) -> &(dyn std::error::Error + 'static) {
 pub enum Obstacle {
     /// Nothing answers there, or no longer.
     Silence,
+    /// The node's socket accepts connections, but the process does not respond.
+    Unresponsive,
     /// The caller may not open the socket.
     Permission,
     /// The node refuses the certificate of the caller.

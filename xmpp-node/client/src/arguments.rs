@@ -54,7 +54,7 @@ pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<Str
     let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());
     let fault = |place: &str| {
         format!(
-            "{place} has a private key: save the key in a file, and specify the name of that file"
+            "{place} contains a private key: save the key in a file, and specify the file name instead"
         )
     };
     if arguments.iter().any(is_key) {

@@ -147,7 +147,7 @@ pub enum IdentityError {
     #[error("the certificate cannot be read")]
     Unreadable,
     /// It has no name `xmpp-cluster:...`, as certificates of bridges and public certificates.
-    #[error("the certificate has no role (no URI name xmpp-cluster:...)")]
+    #[error("the certificate has no role (no subjectAltName URI of the form xmpp-cluster:...)")]
     NoRole,
     /// It has several names `xmpp-cluster:...`.
     #[error("the certificate has more than one role")]

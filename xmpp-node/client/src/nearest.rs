@@ -17,6 +17,13 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
     }
 }
 
+/// Whether `typed` differs from `word` by one wrong, missing, extra or swapped letter, or by two in a long word.
+#[must_use]
+pub fn is_typo(typed: &str, word: &str) -> bool {
+    let allowed = if word.len() > 5 { 2 } else { 1 };
+    (1..=allowed).contains(&strsim::damerau_levenshtein(typed, word))
+}
+
 /// The least similarity of a suggestion, the same as clap uses for its own words.
 const ALIKE: f64 = 0.7;
 /// The most suggestions among equally similar names.

@@ -23,27 +23,29 @@ pub fn loss(survivors: &Survivors) -> String {
     let name = &survivors.name;
     let of_log = match (survivors.lacks, survivors.led, survivors.until) {
         (0, true, _) => format!(
-            "{name} led the cluster and has everything that was accepted, unless the other nodes continued without it"
+            "{name} was the last leader and has all accepted data, unless the other nodes continued without it"
         ),
         (0, false, Some(until)) => format!(
-            "{name} has everything that was accepted until {} UTC; data accepted later may be lost",
+            "{name} has all data that was accepted until {} UTC; data accepted later may be lost",
             until.shown()
         ),
         (0, false, None) => {
-            format!("it is unknown how current {name} is: recently accepted data may be lost")
+            format!(
+                "it is unknown whether {name} is up to date: recently accepted data may be lost"
+            )
         }
         (lacks, _, Some(until)) => format!(
-            "{name} lacks at least {lacks} entries of the log, which will be lost; it has everything that was accepted until {} UTC",
+            "{name} is missing at least {lacks} log entries, which will be lost; it has all data that was accepted until {} UTC",
             until.shown()
         ),
         (lacks, _, None) => {
-            format!("{name} lacks at least {lacks} entries of the log, which will be lost")
+            format!("{name} is missing at least {lacks} log entries, which will be lost")
         }
     };
     match survivors.store_lacks {
         0 => of_log,
         lacks => format!(
-            "{of_log}; its store lacks {lacks} records of messages, items or files, which will be lost"
+            "{of_log}; its store is missing {lacks} records (messages, PEP items or files), which will be lost"
         ),
     }
 }
@@ -82,18 +84,24 @@ pub fn node_status(status: &NodeStatus) -> String {
         "Ready",
         match status.ready.ok {
             true => "yes".to_owned(),
-            false => format!("no: {}", status.ready.reason),
+            false => format!(
+                "no: {}",
+                xmpp_node_api::status::reason::explained(&status.ready.reason)
+            ),
         },
     );
     if status.draining {
         row("Draining", "yes".to_owned());
     }
     if let Some(pending) = status.health().hanging() {
-        row("Disk", format!("hangs: {pending}"));
+        row("Disk", format!("stalled: {pending}"));
     }
     row(
         "Votes",
-        format!("{} seen, {} needed", status.votes_seen, status.votes_needed),
+        format!(
+            "{} voters reachable, {} required",
+            status.votes_seen, status.votes_needed
+        ),
     );
     row(
         "Log",
@@ -128,7 +136,7 @@ pub fn node_status(status: &NodeStatus) -> String {
         row("Peer", peer_text(peer));
     }
     for far in too_far(status) {
-        row("Too far", far);
+        row("High latency", far);
     }
     for peer in &status.peers {
         let version = peer
@@ -203,7 +211,7 @@ fn too_far(status: &NodeStatus) -> impl Iterator<Item = String> {
     let limit = status.timing.unwrap_or_default().round_trip_limit_us;
     status.too_far().map(move |(peer, us)| {
         let (name, time, limit) = (&peer.name, milliseconds(us), milliseconds(limit));
-        format!("{name}, round trip {time}; timing.quorum_grace allows {limit}")
+        format!("{name}, round-trip time {time}; timing.quorum_grace allows at most {limit}")
     })
 }
 
@@ -242,7 +250,7 @@ fn shared_text(bridge: &BridgeStatus) -> String {
     let mut text = format!("shared by {} at {}", some(nodes.len()), nodes.join(", "));
     let waiting = bridge.connections.len() - nodes.len();
     if waiting > 0 {
-        text.push_str(&format!(" ({waiting} lost, may resume)"));
+        text.push_str(&format!(" ({waiting} disconnected, resumable)"));
     }
     text
 }
@@ -307,7 +315,7 @@ pub fn cluster_status(status: &NodeStatus) -> String {
     if let Some(pending) = status.health().hanging() {
         line(
             &mut text,
-            format_args!("Disk               : hangs: {pending}"),
+            format_args!("Disk               : stalled: {pending}"),
         );
     }
     for peer in status
@@ -323,7 +331,7 @@ pub fn cluster_status(status: &NodeStatus) -> String {
         }
     }
     for far in too_far(status) {
-        line(&mut text, format_args!("Too far            : {far}"));
+        line(&mut text, format_args!("High latency       : {far}"));
     }
     text
 }

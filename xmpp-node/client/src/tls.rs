@@ -55,11 +55,11 @@ pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>
 /// What is wrong with a file whose own certificate is at this place.
 #[must_use]
 pub fn misplaced_text(place: usize) -> String {
-    format!("the certificate that matches the key is number {place}, {MISPLACED}")
+    format!("the certificate that matches the key is at position {place} in the file, {MISPLACED}")
 }
 
 /// The end of that text.
-pub const MISPLACED: &str = "and must be the first: put it before the certificates of its issuers";
+pub const MISPLACED: &str = "but must be first: put it before the certificates of its issuers";
 
 /// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since the role identifies a
 /// node.
@@ -168,7 +168,7 @@ pub enum RoleError {
     #[error(transparent)]
     Identity(IdentityError),
     /// It has another role, or belongs to another node.
-    #[error("a certificate of {0} is not accepted here")]
+    #[error("a certificate for {0} is not accepted on this port")]
     Refused(String),
 }
 

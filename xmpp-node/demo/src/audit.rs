@@ -79,7 +79,7 @@ pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String
             if !agrees {
                 let name = &status.name;
                 found.push(format!(
-                    "{name}: its ledger has {says} {what}, but the bridges counted {bridges}"
+                    "{name}: the node counted {says} {what}, but the bridges counted {bridges}"
                 ));
             }
         };
@@ -98,14 +98,14 @@ pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String
         }
         if ledger.unaccounted != 0 {
             let (name, count) = (&status.name, ledger.unaccounted);
-            found.push(format!("{name}: its ledger has {count} unaccounted"));
+            found.push(format!("{name}: {count} stanzas are unaccounted for"));
         }
     }
     for pair in statuses.windows(2) {
         let [one, other] = pair else { continue };
         let names = format!("{} and {}", one.name, other.name);
         if !expected.shared && settled_sums(&one.ledger) != settled_sums(&other.ledger) {
-            found.push(format!("{names} have different ledgers"));
+            found.push(format!("{names} have different stanza counts"));
         }
         if one.applied == other.applied && one.digest != other.digest {
             found.push(format!(
@@ -188,7 +188,9 @@ mod tests {
             ("1 discarded, but the bridges counted 0", |n| {
                 n[2].ledger.discarded = 1
             }),
-            ("has -1 unaccounted", |n| n[0].ledger.unaccounted = -1),
+            ("-1 stanzas are unaccounted for", |n| {
+                n[0].ledger.unaccounted = -1
+            }),
             ("xmpp2 and xmpp3 have different states at entry 9", |n| {
                 n[2].digest = "other".to_owned();
             }),

@@ -103,7 +103,10 @@ impl Cluster {
         let pki = Pki::create(&dir.join("pki"))?;
         files::issue(&pki, &sites)?;
         let dns = DnsServer::start(ports.dns_address(), &sites, &plan.bridges, &ports).await?;
-        progress(&format!("DNS for {DOMAIN} answers on {}", dns.address()));
+        progress(&format!(
+            "DNS server for {DOMAIN} is listening on {}",
+            dns.address()
+        ));
         let mut cluster = Self {
             processes: sites.iter().map(|_| Mutex::default()).collect(),
             binaries: sites
@@ -127,7 +130,7 @@ impl Cluster {
             make_private_dir(&site.dir)?;
             self.start_node(index)?;
             progress(&format!(
-                "{} starts on {}",
+                "{} is starting on {}",
                 site.name,
                 site.addresses.component.ip()
             ));
@@ -159,7 +162,7 @@ impl Cluster {
             }
         }
         progress(&format!(
-            "{} bridges have their secrets",
+            "created secrets for {} bridges",
             self.bridges.len()
         ));
         self.publish(&self.statuses().await)

@@ -47,7 +47,7 @@ impl DnsServer {
         let catalog = zone(records(sites, bridges, ports)?)?;
         let fault = |source| DemoError::Port {
             address,
-            what: "port of the demo's DNS".to_owned(),
+            what: "demo DNS port".to_owned(),
             source,
         };
         let tcp = TcpListener::bind(address).await.map_err(fault)?;

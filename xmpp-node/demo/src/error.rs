@@ -24,9 +24,7 @@ pub enum DemoError {
         source: io::Error,
     },
     /// The offset would move a port out of range.
-    #[error(
-        "with an offset of {offset} a port would be above 65535; the offset may be at most {most}"
-    )]
+    #[error("a port offset of {offset} would exceed port 65535; the maximum offset is {most}")]
     Offset {
         /// The requested offset.
         offset: u16,
@@ -56,7 +54,7 @@ pub enum DemoError {
     #[error("certificate: {0}")]
     Certificate(#[from] rcgen::Error),
     /// A node ended by itself.
-    #[error("{name} died ({status}); the end of {}:\n{tail}", log.display())]
+    #[error("{name} exited unexpectedly ({status}); last lines of {}:\n{tail}", log.display())]
     NodeDied {
         /// Name of the node.
         name: String,
@@ -128,6 +126,6 @@ fn tail_of(tail: &str) -> String {
     if tail.is_empty() {
         String::new()
     } else {
-        format!("; the end of its log:\n{tail}")
+        format!("; last lines of its log:\n{tail}")
     }
 }

@@ -193,7 +193,10 @@ mod tests {
         let status = process.ended().await;
         assert_eq!(status.code(), Some(3));
         let text = process.died(status).to_string();
-        assert!(text.starts_with("xmpp1 died (exit status: 3)"), "{text}");
+        assert!(
+            text.starts_with("xmpp1 exited unexpectedly (exit status: 3)"),
+            "{text}"
+        );
         assert!(text.ends_with("  20\n  address in use"), "{text}");
         assert!(!text.contains("  9\n"), "only the last lines: {text}");
         assert!(!process.signal(Signal::KILL).await, "nobody is there");

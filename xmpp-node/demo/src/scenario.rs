@@ -219,12 +219,12 @@ impl Scenario {
                 let status = self.cluster.ended_from_outside(node)?;
                 let (name, away) = (name(node), AWAY.as_secs());
                 view.say(&format!(
-                    "[{at:>5.1} s] {name} was terminated externally ({status}), back in {away} s"
+                    "[{at:>5.1} s] {name} was terminated externally ({status}), restarting in {away} s"
                 ));
             }
             Step::Restart(node) => {
                 self.cluster.start_node(node)?;
-                view.say(&format!("[{at:>5.1} s] {} is started again", name(node)));
+                view.say(&format!("[{at:>5.1} s] {} is restarted", name(node)));
             }
             Step::Recovered(node, after) => {
                 let (name, ms) = (name(node), after.as_millis());
@@ -257,7 +257,10 @@ impl Scenario {
                 self.begin.elapsed().as_secs_f64(),
                 &self.cluster.sites()[now.1].name,
             );
-            view.say(&format!("[{at:>5.1} s] {name} leads in term {}", now.0));
+            view.say(&format!(
+                "[{at:>5.1} s] {name} is the leader in term {}",
+                now.0
+            ));
         }
         self.leading = Some(now);
     }

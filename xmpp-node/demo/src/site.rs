@@ -193,8 +193,8 @@ pub fn check_free(dns: SocketAddr, sites: &[Site]) -> Result<(), DemoError> {
             source,
         }
     };
-    UdpSocket::bind(dns).map_err(fault(dns, "UDP port of the demo's DNS".to_owned()))?;
-    TcpListener::bind(dns).map_err(fault(dns, "TCP port of the demo's DNS".to_owned()))?;
+    UdpSocket::bind(dns).map_err(fault(dns, "demo DNS port (UDP)".to_owned()))?;
+    TcpListener::bind(dns).map_err(fault(dns, "demo DNS port (TCP)".to_owned()))?;
     for site in sites {
         for (address, what) in site.addresses.named() {
             let what = format!("{what} of {}", site.name);
@@ -260,7 +260,10 @@ mod tests {
         );
         assert!(Ports::shifted(56_445).is_ok());
         let error = Ports::shifted(56_446).expect_err("9090 would be above 65535");
-        assert!(error.to_string().contains("at most 56445"), "{error}");
+        assert!(
+            error.to_string().contains("maximum offset is 56445"),
+            "{error}"
+        );
     }
 
     #[test]

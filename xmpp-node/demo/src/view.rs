@@ -157,7 +157,7 @@ fn line(picture: &Picture) -> String {
     let leader = picture.nodes.iter().find(|node| leads(node));
     let leader = leader.map_or_else(
         || "no leader".to_owned(),
-        |node| format!("{} leads", node.name),
+        |node| format!("leader: {}", node.name),
     );
     format!(
         "[{:>5.1} s] {leader}; {}; {}",
@@ -230,7 +230,7 @@ fn ledger(picture: &Picture) -> Option<&Ledger> {
 
 fn totals_line(totals: &Totals) -> String {
     format!(
-        "{} sent, {} delivered, {} errors, {} duplicates, {} out of order, {} under way",
+        "{} sent, {} delivered, {} errors, {} duplicates, {} out of order, {} in flight",
         totals.sent,
         totals.delivered,
         totals.errors,
@@ -340,7 +340,7 @@ mod tests {
         assert_eq!(
             text.lines().last(),
             Some(
-                "[ 10.0 s] xmpp1 leads; 41 sent, 40 delivered, 0 errors, 0 duplicates, 0 out of order, 1 under way; \
+                "[ 10.0 s] leader: xmpp1; 41 sent, 40 delivered, 0 errors, 0 duplicates, 0 out of order, 1 in flight; \
                  longest gap 87 ms, latency p50 0 us, p99 0 us; 1 faults, 2 leader changes"
             )
         );

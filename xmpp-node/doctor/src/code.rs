@@ -80,7 +80,7 @@ codes! {
     MemberUnreachable = "member_unreachable", "A member is unreachable from the other members.";
     MemberNotReady = "member_not_ready", "Peers report that a member does not accept stanzas. The member was not queried directly.";
     LinkDown = "link_down", "A member is reachable from only some of the other members. This is a fault if the member is the leader.";
-    RoundTripTooLong = "round_trip_too_long", "The round trip between two members is longer than `timing.quorum_grace` allows.";
+    RoundTripTooLong = "round_trip_too_long", "The round-trip time between two members is longer than `timing.quorum_grace` allows.";
     NotAMember = "not_a_member", "A node is running but is not a member of the cluster.";
     DuplicateMember = "duplicate_member", "Two members have the same name or address.";
     LearnerBehind = "learner_behind", "A member has been receiving the log for a long time and has not caught up.";

@@ -151,7 +151,7 @@ impl Service {
         match self {
             Self::Component => "components",
             Self::Client => "clients",
-            Self::ClientDirect => "clients by direct TLS",
+            Self::ClientDirect => "clients (direct TLS)",
             Self::Browser => "browsers",
             Self::Peer => "nodes",
         }

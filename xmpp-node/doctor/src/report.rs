@@ -114,7 +114,7 @@ impl Report {
             );
         }
         if !at.reached {
-            let _ = writeln!(text, "Nothing could be reached.");
+            let _ = writeln!(text, "No node, DNS server or port could be reached.");
         }
         text
     }
@@ -188,7 +188,10 @@ mod tests {
         let expected = "FAULT srv_missing: it is ?[2J missing\n  Where  record a SRV\n  Seen   one\n         two\n  \
                         Fix    first\n         second\n\nFound: 1 fault, 0 warnings";
         assert!(text.starts_with(expected), "{text}");
-        assert!(text.ends_with("Nothing could be reached.\n"), "{text}");
+        assert!(
+            text.ends_with("No node, DNS server or port could be reached.\n"),
+            "{text}"
+        );
         assert!(report.found());
     }
 }

@@ -148,8 +148,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
             let or = match status.has_quorum() {
                 false => String::new(),
                 true => format!(
-                    "; to save the stanzas in that member's data directory, run `xmpp rescue <file>` on the member; if it is \
-                     permanently lost: xmpp cluster remove {to}"
+                    "; to save that member's queued stanzas, run `xmpp rescue <file>` on it; if the member is permanently lost, run `xmpp cluster remove {to}`"
                 ),
             };
             let (host, port) = (at.host(), at.port());
@@ -162,12 +161,11 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
             at.host()
         ),
         Some(LinkCause::OtherNode) if !status.has_quorum() => format!(
-            "{to} lost its state or was reset, and can rejoin only when there is a quorum: start the other \
-             members that still have their state"
+            "{to} lost its data or was reset, and can rejoin only when there is a quorum: start the other members that still have their data"
         ),
         Some(LinkCause::OtherNode) => {
             format!(
-                "the member lost its state or was reset; on {to}: xmpp cluster join {}",
+                "the member lost its data or was reset; on {to}: xmpp cluster join {}",
                 status.address
             )
         }
@@ -238,7 +236,8 @@ mod tests {
         let found = findings(&status, NOW);
         let told = found.iter().find(|finding| finding.code == "not_ready");
         assert!(
-            told.is_some_and(|told| told.what.contains(OUTDATED) && told.fix.contains("ran last"))
+            told.is_some_and(|told| told.what.ends_with("is an outdated copy")
+                && told.fix.contains("running most recently"))
         );
     }
 }

@@ -70,7 +70,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Wire<S> {
             }
             Frame::Element(element) => Ok(element),
             Frame::Close => Err(WireError::Closed),
-            Frame::Open(_) => Err(WireError::Odd("a second stream header")),
+            Frame::Open(_) => Err(WireError::Odd("unexpected second stream header")),
         }
     }
 

@@ -270,7 +270,7 @@ impl Node {
         if let Some(known) = known.filter(|known| known != cluster_id) {
             return Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("cluster_id: this node permanently belongs to cluster {known}"),
+                format!("cluster_id: this node already belongs to cluster {known}, and its cluster ID cannot be changed"),
             )
             .with_fix(
                 "to add the node to another cluster, start it with an empty data directory",
@@ -364,12 +364,12 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::Timeout => ErrorCode::Timeout,
         ConsensusError::Unreachable(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "specify the address of a running member that is reachable from this node, and check that its TCP port is open",
+                "specify the peer port (default: 7222) of a running member that is reachable from this node, and check that its TCP port is open",
             );
         }
         ConsensusError::Untrusted(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "the port is open, but the two nodes do not trust each other: add both certificates to the trust bundle of each node (`xmpp cluster trust`), or issue both from the same CA (`peer.ca`)",
+                "check that the address is the peer port (default: 7222), not a port for clients or bridges; if it is, the two nodes do not trust each other: add both certificates to the trust bundle of each node (`xmpp cluster trust`), or issue both from the same CA (`peer.ca`)",
             );
         }
         ConsensusError::NoSuccessor => ErrorCode::Unavailable,

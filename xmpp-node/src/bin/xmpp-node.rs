@@ -108,13 +108,16 @@ fn main() -> ExitCode {
             Err(error) if arguments.check || renewed => return fail(&error),
             Err(error) => match renew_before_start(&arguments.config) {
                 Ok(true) => {
-                    let _ = writeln!(std::io::stderr(), "the certificate for clients was renewed");
+                    let _ = writeln!(
+                        std::io::stderr(),
+                        "renewed the certificate for client connections"
+                    );
                     renewed = true;
                 }
                 Ok(false) => return fail(&error),
                 Err(cause) => {
                     return fail(&format!(
-                        "{error}\nthe certificate for clients cannot be renewed: {cause:#}"
+                        "{error}\ncannot renew the certificate for client connections: {cause:#}"
                     ));
                 }
             },
@@ -139,11 +142,11 @@ fn main() -> ExitCode {
         for warning in warnings {
             let _ = writeln!(
                 std::io::stderr(),
-                "warning, a block may be skipped: {warning}"
+                "warning: a PEM block may be skipped: {warning}"
             );
         }
         for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
-            let _ = writeln!(std::io::stderr(), "warning, clients.token.jwks: {skipped}");
+            let _ = writeln!(std::io::stderr(), "warning: clients.token.jwks: {skipped}");
         }
         let _ = writeln!(std::io::stdout(), "configuration is valid");
         return ExitCode::SUCCESS;
@@ -184,7 +187,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
             .name("parent".to_owned())
             .spawn(move || {
                 let ended = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-                tracing::info!(?ended, "standard input ended: stopping");
+                tracing::info!(?ended, "standard input was closed; stopping");
                 gone.cancel();
             })?;
     }

@@ -209,7 +209,9 @@ impl Connection {
     /// The client has proved to be a disabled user. Like a success, that is not told while its address has to wait.
     pub(super) fn refused_disabled(&mut self, user: &str) {
         match credentials::allowed(&self.context, self.source, user) {
-            Ok(()) => tracing::info!(user, from = %self.source, "refused a disabled user"),
+            Ok(()) => {
+                tracing::info!(user, from = %self.source, "rejected the login of a disabled user")
+            }
             Err(wait) => self.too_early(wait),
         }
     }

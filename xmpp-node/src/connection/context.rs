@@ -183,8 +183,7 @@ impl StreamContext {
     /// The same for a connection that has not logged in, and whose place another one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
-        let detail = "the limit limits.unauthenticated or limits.connections is reached; this \
-             connection was closed to make room for a connection from another address";
+        let detail = "limits.unauthenticated or limits.connections is reached; this connection was closed to make room for a connection from another address";
         self.refuse(ClientRefusalCause::Limit, from, detail);
     }
 
@@ -205,7 +204,7 @@ impl StreamContext {
         let detail = if further == 0 {
             detail
         } else {
-            format!("{detail}; `xmpp domain list` shows {further} more")
+            format!("{detail}; `xmpp domain list` shows {further} more domain(s)")
         };
         self.refuse(ClientRefusalCause::UnknownDomain, from, &detail);
     }

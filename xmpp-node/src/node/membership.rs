@@ -59,16 +59,19 @@ impl Removed {
         match self {
             Self::Away | Self::Running => warn!(
                 seeded,
-                "this node was removed from its cluster and is now an empty node"
+                "this node was removed from its cluster, and its data was deleted"
             ),
             Self::Outdated { through } => {
                 Identity::open(&settings.dir)?.set_joining(Some(&through))?;
-                warn!(through, "this node discarded its outdated data and rejoins");
+                warn!(
+                    through,
+                    "this node discarded its outdated data and is rejoining the cluster"
+                );
             }
             Self::Recovery(how) => {
                 warn!(
                     ?how,
-                    "the cluster restarts with this node as its only member"
+                    "restarting the cluster with this node as its only member"
                 );
                 how.write(settings).await?;
             }
@@ -182,7 +185,7 @@ impl Node {
         }
         match rescue::keep(&self.settings.dir, self.consensus.local.id) {
             Err(error) if differs => anyhow::bail!(
-                "this node was removed from the cluster, but keeps its data because saving its queued stanzas failed, and they may have no other copy: {error}; fix the error and restart the node"
+                "this node was removed from the cluster, but keeps its data because its queued stanzas could not be saved and may exist nowhere else: {error}; fix the error and restart the node"
             ),
             Err(error) => warn!(%error, "cannot save the stanzas queued on this node"),
             Ok(_) => {}
@@ -236,7 +239,10 @@ impl Node {
         let Some(through) = self.joins_through() else {
             return;
         };
-        info!(through, "resuming the join");
+        info!(
+            through,
+            "resuming an interrupted attempt to join the cluster"
+        );
         let seeds = self.settings.seeds.iter().map(ToString::to_string);
         let known = seeds.chain(self.consensus.other_addresses());
         self.join_one_of(std::iter::once(through).chain(known).collect())

@@ -77,7 +77,7 @@ impl Node {
 
 fn log(it: &OverriddenKey) {
     let fix = crate::runtime::managed::advice(&it.fix);
-    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix, "the cluster overrides a key of the configuration file");
+    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix, "a cluster-wide setting overrides a key in the configuration file");
 }
 
 impl FileKeys {
@@ -155,7 +155,7 @@ impl FileKeys {
             );
         }
         if !self.config.relays.is_empty() && domains.iter().all(|it| it.relays > 0) {
-            let fix = "xmpp jitsi setup, or the request put_domain, without relays".to_owned();
+            let fix = "xmpp jitsi setup without relay options (or the admin request put_domain without relays)".to_owned();
             add("relay", &"relays", &"per-domain relays", fix);
         }
         found

@@ -126,7 +126,7 @@ impl Node {
         let contact = &self.streams.contact;
         let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
-            unavailable("this node has no contact with a leader that has a quorum")
+            unavailable("this node cannot reach a leader that has a quorum")
                 .with_fix("`xmpp cluster status` shows the unreachable members; if a majority is permanently lost, run `xmpp cluster recover`")
         })?;
         let key = self.streams.sealing.load_full();
@@ -134,7 +134,7 @@ impl Node {
         let store = Arc::clone(&self.streams.store);
         let rows = store.contents().await.map_err(|fault| {
             unavailable(&format!(
-                "no member can provide all rows for a backup: the store {fault}"
+                "no member has a complete store to back up: the store {fault}"
             ))
             .with_fix(
                 "check `xmpp store show` on each member, and run `xmpp doctor` for instructions",

@@ -357,7 +357,7 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
         key.copy_from_slice(&content);
         return Ok(SealingKey::new(key));
     }
-    let wrong = || fault("is neither 32 bytes nor 64 hexadecimal digits");
+    let wrong = || fault("must contain 32 bytes or 64 hexadecimal digits");
     let digits = xmpp_files::text::decode(&content).map_err(|_| wrong())?;
     let digits = digits.trim().as_bytes();
     if digits.len() != 2 * key.len() {

@@ -34,7 +34,7 @@ pub use signal::Signal;
 
 /// The decision on a request was part of a snapshot, so this node did not see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("this node did not observe the result; check whether the change was applied")]
+#[error("the result is unknown; check whether the change was applied")]
 pub struct Unseen;
 
 /// The applied state. See the module documentation.

@@ -47,7 +47,7 @@ struct Stored {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// Another process runs in the directory.
-    #[error("{0} is used by another process")]
+    #[error("{0} is in use by another process")]
     InUse(PathBuf),
     /// A file cannot be read or written.
     #[error("{path}: {error}")]

@@ -221,8 +221,7 @@ impl Feeder<'_> {
         {
             info!(
                 database = self.external.server.place,
-                "the destination database has a copy of the store and replaces the current \
-                 database"
+                "the destination database has a copy of the store; switching to that database"
             );
             let command = Command::SetBackend(self.plan.bytes.clone(), next.encode());
             // If this fails, it is repeated.

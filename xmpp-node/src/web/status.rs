@@ -99,7 +99,7 @@ fn headline(status: &NodeStatus) -> String {
     match (&status.role, &status.leader) {
         (NodeRole::Uninitialized, _) => format!("{} is not in a cluster yet.", status.name),
         _ if !status.has_quorum() => format!("The cluster has failed. {members}"),
-        (_, Some(leader)) => format!("{} leads the cluster. {members}", leader.name),
+        (_, Some(leader)) => format!("{} is the leader. {members}", leader.name),
         (_, None) => format!("The cluster has no leader. {members}"),
     }
 }
@@ -114,8 +114,8 @@ fn failed(status: &NodeStatus) -> Markup {
             (badge(Mood::Bad, "no quorum"))
             strong { (status.votes_seen) " of " (status.votes_needed) " required votes are available" }
             ", since " (when(since))
-            ". The cluster accepts no stanzas until it reaches " (status.votes_needed - status.votes_seen)
-            " more of its members. Stanzas that it has already accepted are safe."
+            ". The cluster does not accept stanzas until " (status.votes_needed - status.votes_seen)
+            " more of its members are reachable. Stanzas that it has already accepted are safe."
         }
         ul.plain-list {
             li { strong { (status.name) } " (this node), " (status.address) }
@@ -158,7 +158,7 @@ fn general(status: &NodeStatus) -> Markup {
         }
     };
     let ready = html! {
-        @if status.ready.ok { (badge(Mood::Good, "yes")) } @else { (badge(Mood::Bad, "no")) (status.ready.reason) }
+        @if status.ready.ok { (badge(Mood::Good, "yes")) } @else { (badge(Mood::Bad, "no")) (xmpp_node_api::status::reason::explained(&status.ready.reason)) }
     };
     let ledger = &status.ledger;
     let accepted = html! {
@@ -407,7 +407,7 @@ mod tests {
             assert!(page.contains(row), "{row} in {page}");
         }
         assert!(
-            page.contains("xmpp1 leads the cluster. All 3 members are reachable."),
+            page.contains("xmpp1 is the leader. All 3 members are reachable."),
             "{page}"
         );
         assert!(page.contains("No problems detected."), "{page}");

@@ -113,7 +113,7 @@ pub struct Batch {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The batch begins above this cursor.
-    #[error("the store lacks the records after number {0}")]
+    #[error("the store is missing the records after number {0}")]
     Gap(u64),
     /// The database belongs to the cluster with this id.
     #[error("the store belongs to another cluster, {0}")]

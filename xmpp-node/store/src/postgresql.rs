@@ -70,7 +70,7 @@ impl Postgresql {
         let at = self.epochs.iter().position(|it| it.id == owner.epoch);
         let at = at.ok_or_else(|| match owner.cluster == self.cluster {
             true => Error::Foreign(format!(
-                "{}, which has the same id but another history",
+                "{}, which has the same ID but different data",
                 owner.cluster
             )),
             false => Error::Foreign(owner.cluster.clone()),

@@ -154,9 +154,9 @@ impl Certificate {
             Ok(false) => {}
             Ok(true) => tracing::info!(
                 fingerprint = self.fingerprint(),
-                "certificate of the web page reloaded"
+                "reloaded the web certificate"
             ),
-            Err(error) => tracing::warn!(%error, "certificate of the web page not reloaded"),
+            Err(error) => tracing::warn!(%error, "cannot reload the web certificate"),
         }
     }
 }
@@ -209,7 +209,7 @@ fn certified_as(
     content: &[Zeroizing<Vec<u8>>],
 ) -> Result<CertifiedKey, String> {
     let [certificate, key, chain @ ..] = content else {
-        return Err("a certificate needs a key".to_owned());
+        return Err("a certificate requires a private key".to_owned());
     };
     let wrong = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
     let mut certificates = reading
@@ -231,7 +231,7 @@ fn certified_as(
     let fits = |it| CertifiedKey::from_der(vec![it], private.clone_key(), &provider()).is_ok();
     if let Some(at @ 1..) = certificates.iter().cloned().position(fits) {
         let what = format!(
-            "the certificate that matches the key is number {}, and must be the first",
+            "the certificate that matches the key is at position {} in the file, but must be first",
             at + 1
         );
         return Err(wrong(&files.certificate, &what));
@@ -283,8 +283,8 @@ mod tests {
         assert!(!format!("{good:?}").contains(bytes), "a log may show it");
         for (certificate, key, named) in [
             ("missing", "good.key", "missing"),
-            ("empty", "good.key", "empty: holds no certificate"),
-            ("good.crt", "empty", "empty: holds no private key"),
+            ("empty", "good.key", "empty: contains no certificate"),
+            ("good.crt", "empty", "empty: contains no private key"),
             ("good.crt", "other.key", "other.key: does not match"),
         ] {
             let error = read(certificate, key).expect_err(named);

@@ -159,7 +159,7 @@ fn load(path: &Path) -> Vec<Entry> {
         Ok(text) => text,
         Err(_) if !path.exists() => return Vec::new(),
         Err(error) => {
-            tracing::warn!(%error, "nobody can log in to the web page");
+            tracing::warn!(%error, "nobody can log in to the web pages");
             return Vec::new();
         }
     };
@@ -239,7 +239,7 @@ pub enum PasswordError {
     )]
     Name(String),
     /// The password is too short or too long.
-    #[error("the password must have 8 to 1024 bytes")]
+    #[error("the password must be 8 to 1024 bytes long")]
     Length,
     /// The system gives no random numbers.
     #[error("the system's random number generator failed")]

@@ -53,11 +53,11 @@ fn a_member_is_replaced_only_when_the_others_have_what_it_has() {
     for (states, why) in [
         (
             [Complete, Filling, Complete],
-            "the store of xmpp-1 is being filled",
+            "the store of xmpp-1 is catching up",
         ),
         (
             [Gap, Complete, Complete],
-            "the store of xmpp-0 lacks records",
+            "the store of xmpp-0 is missing records",
         ),
         (
             [Full; 3],
@@ -110,7 +110,7 @@ fn an_update_begins_with_a_store_that_is_not_complete_and_waits_for_one_that_fil
     });
     assert_eq!(
         told,
-        ["xmpp-2 needs a restart, but the store of xmpp-1 is being filled"; 2]
+        ["xmpp-2 needs a restart, but the store of xmpp-1 is catching up"; 2]
     );
 }
 
@@ -125,7 +125,8 @@ fn the_volume_of_a_former_member_stays_until_all_stores_are_complete() {
     };
     assert_eq!(next(with([Complete; 3]), left)[0], "DeleteVolume xmpp-3");
     assert!(
-        next(with([Gap; 3]), left)[0].starts_with("claim data-xmpp-3 of a removed member is kept")
+        next(with([Gap; 3]), left)[0]
+            .starts_with("PersistentVolumeClaim data-xmpp-3 of a removed member is kept")
     );
 }
 

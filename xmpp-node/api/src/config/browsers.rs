@@ -153,7 +153,7 @@ impl Relay {
             faults.push(("port", "must be 1 to 65535".to_owned()));
         }
         if self.kind == RelayKind::Stun && self.secret.is_some() {
-            let reason = "is for turn and turns: STUN servers do not use passwords";
+            let reason = "applies only to turn and turns: STUN servers do not use passwords";
             faults.push(("secret", reason.to_owned()));
         }
         let ttl = Range::time("ttl", self.ttl, 60_000, 720 * 3_600_000);
@@ -224,7 +224,8 @@ impl Token {
         let files = self.key.iter().chain(&self.jwks).count();
         match files + self.jwks_url.iter().chain(&self.key_server).count() {
             0 => Some(
-                "must name a key or a set of keys: key, jwks, jwks_url or key_server".to_owned(),
+                "must specify the verification keys: set key, jwks, jwks_url or key_server"
+                    .to_owned(),
             ),
             1 => self.rules().fault().map(|fault| fault.to_string()),
             _ => Some("can have only one of key, jwks, jwks_url and key_server".to_owned()),

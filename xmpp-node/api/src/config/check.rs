@@ -281,7 +281,7 @@ impl Config {
             let holder = listeners[..at]
                 .iter()
                 .find(|(_, other)| other.as_ref().is_some_and(taken));
-            let reason = holder.map(|(holder, _)| format!("{address} is taken by {holder}"));
+            let reason = holder.map(|(holder, _)| format!("{address} is already used by {holder}"));
             note(key, reason.as_deref());
         }
     }
@@ -383,7 +383,7 @@ impl Range {
         }
         let (least, most) = (self.text(self.least), self.text(self.most));
         Some(format!(
-            "{} is out of bounds: must be {least} to {most}",
+            "{} is out of range: must be {least} to {most}",
             self.text(self.value)
         ))
     }

@@ -190,7 +190,7 @@ impl Timing {
             (
                 "election_max",
                 self.election_max > self.election_min,
-                "must be above timing.election_min, so that election timeouts can be randomized",
+                "must be greater than timing.election_min, so that election timeouts can be randomized",
             ),
             (
                 "silence",

@@ -51,10 +51,14 @@ pub enum DiskFile {
 impl fmt::Display for PendingWrite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = match self.file {
-            DiskFile::Log => "a write to the log",
-            DiskFile::Snapshot => "a write of a snapshot",
+            DiskFile::Log => "a log write",
+            DiskFile::Snapshot => "a snapshot write",
             DiskFile::Other => "an operation in node.dir",
         };
-        write!(f, "{what} has not ended after {} s", self.age_ms / 1_000)
+        write!(
+            f,
+            "{what} has not completed after {} s",
+            self.age_ms / 1_000
+        )
     }
 }

@@ -27,7 +27,7 @@ impl fmt::Display for Divergence {
         write!(f, "its state differs from that of {from} at entry {index}")?;
         match self.decided {
             true => Ok(()),
-            false => f.write_str(", and no majority has either state"),
+            false => f.write_str(", and neither state has a majority"),
         }
     }
 }

@@ -39,8 +39,13 @@ impl Health {
     #[must_use]
     pub fn fault(&self) -> Option<String> {
         match self.hanging() {
-            Some(pending) => Some(format!("has a disk that hangs: {pending}")),
-            None => (!self.ready.ok).then(|| format!("is not ready: {}", self.ready.reason)),
+            Some(pending) => Some(format!("has a stalled disk: {pending}")),
+            None => (!self.ready.ok).then(|| {
+                format!(
+                    "is not ready: {}",
+                    super::reason::explained(&self.ready.reason)
+                )
+            }),
         }
     }
 }
@@ -85,22 +90,14 @@ mod tests {
         let pending = |file, hangs| {
             format!(r#","pending":{{"file":"{file}","age_ms":7900,"hangs":{hangs}}}"#)
         };
-        let hangs = |what| format!("has a disk that hangs: {what} has not ended after 7 s");
+        let hangs = |what| format!("has a stalled disk: {what} has not completed after 7 s");
         for (ready, more, fault) in [
             (ready, String::new(), None),
             (ready, pending("snapshot", false), None),
             (ready, r#","of_a_later_release":1"#.to_owned(), None),
             (unready, String::new(), Some("is not ready: why".to_owned())),
-            (
-                ready,
-                pending("log", true),
-                Some(hangs("a write to the log")),
-            ),
-            (
-                unready,
-                pending("log", true),
-                Some(hangs("a write to the log")),
-            ),
+            (ready, pending("log", true), Some(hangs("a log write"))),
+            (unready, pending("log", true), Some(hangs("a log write"))),
             (
                 ready,
                 pending("archive", true),

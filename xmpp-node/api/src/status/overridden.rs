@@ -23,7 +23,7 @@ impl std::fmt::Display for OverriddenKey {
         } = self;
         write!(
             f,
-            "{key} has no effect: the file has {file}, but the cluster has {cluster}"
+            "{key} has no effect: the configuration file sets {file}, but the cluster-wide value is {cluster}"
         )
     }
 }

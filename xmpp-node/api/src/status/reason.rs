@@ -13,3 +13,17 @@ pub const NO_COMMIT: &str =
 pub const NO_PROGRESS: &str = "the leader does not take its commands";
 /// A write to the node's log is hung.
 pub const DISK_HANGS: &str = "its disk does not finish a sync";
+
+/// A reason in plain words. The values above are part of the API, so they cannot be reworded.
+#[must_use]
+pub fn explained(reason: &str) -> &str {
+    match reason {
+        NO_COMMIT => "the leader cannot commit, because too few members complete their disk writes",
+        NO_PROGRESS => "the leader is not processing this member's writes",
+        DISK_HANGS => "its disk is stalled",
+        super::OUTDATED => "its data directory is an outdated copy",
+        "the node drains" => "the node is draining",
+        "the node belongs to no cluster yet" => "the node is not in a cluster yet",
+        other => other,
+    }
+}

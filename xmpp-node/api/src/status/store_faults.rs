@@ -10,11 +10,11 @@ impl StoreState {
     pub const fn words(self) -> &'static str {
         match self {
             Self::Complete => "is complete",
-            Self::Filling => "is being filled",
+            Self::Filling => "is catching up",
             Self::Slow => "is slow",
             Self::Full => "is full",
             Self::Failed => "has failed",
-            Self::Gap => "lacks records that no member has",
+            Self::Gap => "is missing records that no member can provide",
         }
     }
 }

@@ -6,7 +6,7 @@ use xmpp_core::xml::element;
 /// The server acknowledged an impossible count (XEP-0198, 4; `handled-count-too-high`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the server acknowledged stanza {h}, but {sent} were sent and {before} were acknowledged before"
+    "invalid acknowledgement: the server acknowledged {h} stanzas, but {sent} were sent and {before} were already acknowledged"
 )]
 pub struct AckError {
     /// The acknowledged count.

@@ -50,7 +50,7 @@ impl Serving {
                 error = self.serve(&mut local) => error,
                 () = shutdown.cancelled() => StreamCondition::SystemShutdown.into(),
             };
-            tracing::info!(%error, "local component gone");
+            tracing::info!(%error, "local component disconnected");
             local.refuse(error).await;
         }
     }
@@ -60,7 +60,9 @@ impl Serving {
         if let Ok(local) = tokio::time::timeout(self.absence, self.arrivals.recv()).await {
             return local;
         }
-        tracing::warn!("no local component: stanzas are answered with errors");
+        tracing::warn!(
+            "the local component is not connected; incoming stanzas are returned with errors"
+        );
         loop {
             while let Some(incoming) = self.barrier.pop() {
                 if incoming.receipt.generation() < self.bridge.counts_from() {
@@ -152,7 +154,7 @@ impl Serving {
                 // may wait unseen.
                 () = &mut timer, if timed && out.is_empty() && stalled.is_none() => {
                     if self.barrier.check_patience(now()) {
-                        tracing::warn!("the local component answers no ping: what is written to it counts as read");
+                        tracing::warn!("the local component does not answer pings; stanzas count as delivered once they are written");
                         self.bridge.set_unconfirmed(true);
                         self.confirm(|barrier| barrier.drained());
                     }

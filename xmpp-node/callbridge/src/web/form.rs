@@ -94,7 +94,7 @@ pub(super) async fn take(
     if faults.is_empty() {
         match store(dir, &fields, fixed) {
             Ok(()) => {
-                tracing::info!(by = visitor.name(), "settings of the XMPP server changed");
+                tracing::info!(by = visitor.name(), "XMPP server settings changed");
                 pages.runner.changed.send_replace(());
                 return Redirect::to(&format!("{PATH}?saved=true")).into_response();
             }

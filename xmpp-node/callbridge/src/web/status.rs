@@ -117,7 +117,7 @@ fn general(view: &View) -> Markup {
         ));
     }
     known.push((
-        "Servers found by",
+        "Server discovery",
         html! {
             @match &told.servers {
                 Ok(1) => { (badge(Mood::Watch, "no failover")) "one server address" },
@@ -249,7 +249,7 @@ fn picture(now: Option<State>) -> Markup {
             .map_or("", |(_, name)| name),
     };
     html! {
-        svg.picture viewBox="0 0 370 262" role="img" aria-label=(format!("State: {present}; the steps are Resolving, Connecting, TLS, Authenticating, Registered")) {
+        svg.picture viewBox="0 0 370 262" role="img" aria-label=(format!("State: {present}; connection stages: Resolving, Connecting, TLS, Authenticating, Registered")) {
             @for at in 0..4 { path.link d=(format!("M84 {}v20m-4 -6l4 6l4 -6", 38 + at * 54)) {} }
             @for at in 1..4 { path.link d=(format!("M160 {}C210 {} 200 150 228 150", 23 + at * 54, 23 + at * 54)) {} }
             path.link d="M160 239C260 239 290 210 290 168" {}

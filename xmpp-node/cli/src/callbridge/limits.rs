@@ -96,7 +96,7 @@ pub(super) async fn limits_after(
         .unwrap_or_default();
     if named.is_empty() {
         let warning = format!(
-            "No option was given, so all limits of {name} will be removed: {}",
+            "No option was given, so all individual limits of {name} will be removed: {}",
             bounds(&present)
         );
         return confirm::reset_of_settings(&warning, present.is_empty()).map(|()| named);

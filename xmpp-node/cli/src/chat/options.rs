@@ -168,7 +168,7 @@ impl Files {
             return Ok(before.filter(|_| !self.no_bucket));
         }
         let before = before.as_ref();
-        let missing = |option: &str| Failure::Usage(format!("a bucket needs {option}"));
+        let missing = |option: &str| Failure::Usage(format!("an S3 bucket requires {option}"));
         let either = |new: &Option<String>, old: Option<&String>, option| {
             new.as_ref().or(old).cloned().ok_or_else(|| missing(option))
         };

@@ -106,7 +106,7 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
     let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
     let has_http = websocket.or_else(|| serves?.http).is_some();
     let who = if chat.upload.is_some() {
-        "files and browsers"
+        "file uploads and browsers"
     } else {
         "browsers"
     };
@@ -160,7 +160,7 @@ fn upload(upload: &Upload) -> String {
         .filter_map(|(bytes, what)| Some(format!(", {} {what}", ByteSize(bytes?))))
         .collect();
     format!(
-        "on, at {}/upload, files are kept in {place} for {}{limits}",
+        "on, at {}/upload; files are kept in {place} for {}{limits}",
         upload.url.trim_end_matches('/'),
         days(upload.days)
     )

@@ -107,7 +107,7 @@ impl SkipArguments {
             )),
             Verdict::AppliedBy(member) => Err(Failure::refused(
                 format!(
-                    "{member} has applied step {}, so skipping it would make the states differ",
+                    "{member} has applied step {}, so skipping it would make the members' states diverge",
                     fault.id
                 ),
                 format!(

@@ -63,7 +63,7 @@ impl ExportArguments {
                 .write(client, Target::Document(document), output)
                 .await
                 .map(|(_, left_out)| {
-                    let _ = write!(io::stderr(), "{}", section("Left out", &left_out));
+                    let _ = write!(io::stderr(), "{}", section("Skipped", &left_out));
                     Answer::new(String::new())
                 });
         }
@@ -98,13 +98,13 @@ impl ExportArguments {
         let but = if left_out.0.is_empty() {
             ""
         } else {
-            " (except the entries left out)"
+            " (except the skipped entries)"
         };
         let text = || {
             format!(
                 "{}{}Success: exported the data to {}{but}. The export contains password hashes, so keep it secret.\n",
                 found.text(),
-                section("Left out", &left_out),
+                section("Skipped", &left_out),
                 self.target.display()
             )
         };

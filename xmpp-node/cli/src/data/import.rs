@@ -206,7 +206,7 @@ async fn missing_domains(
         };
         let how = match kind {
             DomainKind::Users => {
-                " with its SRV records, and with --certificate-file and --key-file unless the nodes' certificate is valid for that domain"
+                " with its SRV records; also pass --certificate-file and --key-file, unless the nodes' certificate is valid for that domain"
             }
             DomainKind::Rooms => "",
         };
@@ -230,7 +230,7 @@ async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<
     let lacking: Vec<_> = needs
         .iter()
         .filter(|(kind, is_on)| !is_on && found.0.contains_key(kind))
-        .map(|it| it.0)
+        .map(|it| super::wording::shown(it.0))
         .collect();
     let why = format!(
         "The source has {}, but the required service is disabled",
@@ -250,7 +250,9 @@ fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
     if let Some((free, most)) = totals.user_space.filter(|it| it.0 < totals.new_users) {
         let needed = most - free + totals.new_users;
         steps.push(Step {
-            why: format!("There will be {needed} users, but clients.users is {most}"),
+            why: format!(
+                "The import would result in {needed} users, but the limit clients.users is {most}"
+            ),
             fix: format!(
                 "set clients.users to {} in node.toml on every node, and restart the nodes",
                 (needed + needed / 4).min(1_000_000)

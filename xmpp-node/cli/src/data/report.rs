@@ -7,6 +7,7 @@ use serde::Serialize;
 use xmpp_migrate::{DomainKind, Notes, Remarks};
 use xmpp_node_api::admin::transfer::RecordData;
 
+use super::wording::shown;
 use crate::terminal::inline;
 
 /// The name of what a record has, and how many of them.
@@ -45,7 +46,7 @@ impl Found {
             .iter()
             .rev()
             .filter(|it| *it.1 > 0)
-            .map(|(kind, count)| format!("{count:>10}  {kind}\n"))
+            .map(|(kind, count)| format!("{count:>10}  {}\n", shown(kind)))
             .collect()
     }
 }
@@ -96,7 +97,7 @@ impl Report {
             domains.join(", "),
             totals.found.text()
         );
-        text += &section("Left out", &totals.remarks.left_out);
+        text += &section("Skipped", &totals.remarks.left_out);
         text += &section("Notes", &totals.remarks.notes);
         if self.dry_run && totals.user_space.is_some() {
             let needs = totals
@@ -116,7 +117,7 @@ impl Report {
         let but = if totals.remarks.left_out.0.is_empty() {
             ""
         } else {
-            ", except the entries left out"
+            ", except the skipped entries"
         };
         text + &match (&self.interrupted, self.dry_run) {
             (Some(why), _) => format!(
@@ -157,7 +158,7 @@ pub(super) fn section(title: &str, notes: &Notes) -> String {
         format!(
             "{:>10}  {}{}\n",
             note.count,
-            inline(text),
+            inline(&shown(text)),
             inline(&examples)
         )
     });

@@ -290,7 +290,7 @@ fn require(is_set: bool, option: &str) -> Result<(), Failure> {
 }
 
 fn missing(option: &str) -> Failure {
-    Failure::Usage(format!("login through the directory needs {option}"))
+    Failure::Usage(format!("directory login requires {option}"))
 }
 
 /// One filter of LDAP for what any of these finds.

@@ -55,17 +55,17 @@ pub(super) fn render(domain: &DomainStatus) -> String {
         ("Key error", domain.keys_fault.clone()),
         (
             "Directory",
-            directory.and_then(|it| Some(format!("fails: {}", it.fault.as_ref()?))),
+            directory.and_then(|it| Some(format!("unavailable: {}", it.fault.as_ref()?))),
         ),
         (
-            "Compared",
+            "Last sync",
             directory.and_then(|it| Some(it.compared?.shown())),
         ),
         (
             "No SHA-256",
             (domain.lack_sha256 > 0 && directory.is_none()).then(|| {
                 format!(
-                    "{} imported users, until they get new passwords",
+                    "{} imported users lack these credentials until their passwords are reset",
                     domain.lack_sha256
                 )
             }),
@@ -74,7 +74,7 @@ pub(super) fn render(domain: &DomainStatus) -> String {
             "No SHA-1",
             (domain.lack_sha1 > 0).then(|| {
                 format!(
-                    "{} imported users, until they get new passwords",
+                    "{} imported users lack these credentials until their passwords are reset",
                     domain.lack_sha1
                 )
             }),

@@ -71,7 +71,7 @@ impl TokenOptions {
                     .filter(|it| *it != of_file);
                 kept.ok_or_else(|| {
                     Failure::Usage(
-                        "to be verified, tokens need --token-key-file, --jwks-file, --jwks-url or --key-server"
+                        "token login requires verification keys: specify --token-key-file, --jwks-file, --jwks-url or --key-server"
                             .to_owned(),
                     )
                 })?
@@ -135,7 +135,7 @@ pub(crate) fn described(tokens: &Tokens) -> String {
         false => values.join(" or "),
     };
     format!(
-        "tokens verified with {keys}{}, from {}, for {}",
+        "tokens verified with {keys}{}, issued by {}, for {}",
         tokens
             .algorithm
             .as_ref()

@@ -27,7 +27,7 @@ impl NodeFile {
         let path = home.path(NAME);
         let document = text.parse().map_err(|error: toml_edit::TomlError| {
             let reason = error.message().replace('\n', ", ");
-            Failure::Local(format!("{}: is not TOML: {reason}", path.display()))
+            Failure::Local(format!("{}: is not valid TOML: {reason}", path.display()))
         })?;
         Ok(Some(Self {
             home: home.clone(),
@@ -168,7 +168,7 @@ fn host_name() -> Result<String, Failure> {
     match name_fault(name) {
         None => Ok(name.to_owned()),
         Some(rule) => Err(Failure::Usage(format!(
-            "the host name {host} is not a valid node name, which {rule}; set a name with `xmpp domain <domain> --name <name>`"
+            "the host name {host} cannot be used as the node name, because a node name {rule}; set a name with `xmpp domain <domain> --name <name>`"
         ))),
     }
 }
@@ -255,6 +255,6 @@ mod tests {
         home.write(NAME, "[xmpp\n").expect("written");
         let text = NodeFile::open(&home).expect_err("no TOML");
         let text = text.print(crate::Output::Text);
-        assert!(text.contains("node.toml: is not TOML"), "{text}");
+        assert!(text.contains("node.toml: is not valid TOML"), "{text}");
     }
 }

@@ -56,7 +56,7 @@ pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
     };
     let failed = |error: rustix::io::Errno| {
         Failure::Local(format!(
-            "the node, process {}: cannot be stopped: {error}",
+            "cannot stop the node (process {}): {error}",
             pid.as_raw_nonzero()
         ))
     };
@@ -149,7 +149,7 @@ pub(crate) async fn wait_for(
         }
         if Instant::now() > deadline {
             return Err(Failure::Local(format!(
-                "the node was started but does not answer on its socket after {} s; see its log",
+                "the node was started but does not respond on its admin socket after {} s; check its log",
                 START_STOP_TIMEOUT.as_secs()
             )));
         }

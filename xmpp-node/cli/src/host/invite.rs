@@ -36,12 +36,10 @@ impl InviteCommand {
             match (made.revoked, &made.unreached[..]) {
                 (None, _) => text(&made),
                 (Some(count), []) => {
-                    format!(
-                        "Success: {count} invitation(s) are revoked; no valid invitation remains\n"
-                    )
+                    format!("Success: revoked {count} invitation(s); no valid invitation remains\n")
                 }
                 (Some(count), unreached) => format!(
-                    "Warning: {count} invitation(s) are revoked, but these members did not answer: {}\nFix: repeat the command on those members if they are running; a node's invitations expire when it stops\n",
+                    "Warning: revoked {count} invitation(s), but these members did not answer: {}\nFix: repeat the command on those members if they are running; a node's invitations expire when it stops\n",
                     unreached.join(", ")
                 ),
             }

@@ -178,8 +178,8 @@ fn unreached(host: &Host<'_>) -> Failure {
 impl Joined {
     fn text(&self) -> String {
         let survives = match (self.voters - 1) / 2 {
-            0 => "three members are required to survive the loss of one".to_owned(),
-            lost => format!("the cluster survives the loss of {lost}"),
+            0 => "three members are required to tolerate one failure".to_owned(),
+            lost => format!("the cluster tolerates the failure of {lost} member(s)"),
         };
         format!(
             "Success: {} has joined the cluster for {}, which has {} members; {survives}\n\n{}",
@@ -204,7 +204,7 @@ fn read(argument: Option<Secret>, file: Option<&Path>) -> Result<Invitation, Fai
     };
     found_in(&text).map_err(|fault| {
         Failure::Usage(format!(
-            "{fault}; copy the whole line that `xmpp init` or `xmpp invite` has printed"
+            "{fault}; copy the whole line that `xmpp init` or `xmpp invite` printed"
         ))
     })
 }
@@ -224,7 +224,15 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
             "that member must be running, and its TCP port {} must be open to this host; to join through another member, run `xmpp invite` on that member",
             address.port()
         ),
-        EnrolmentError::OtherCluster => "the invitation was copied incorrectly, or the inviting node was reinstalled; its secret was not sent. Create a new invitation with `xmpp invite` on any member".to_owned(),
+        EnrolmentError::Handshake(
+            rustls::Error::InvalidMessage(_)
+            | rustls::Error::NoApplicationProtocol
+            | rustls::Error::AlertReceived(rustls::AlertDescription::NoApplicationProtocol),
+        ) => format!(
+            "port {} is not a peer port; use the address exactly as `xmpp invite` printed it",
+            address.port()
+        ),
+        EnrolmentError::OtherCluster => "the invitation was copied incorrectly, its port is not a peer port, or the inviting node was reinstalled; the invitation's secret was not sent. Create a new invitation with `xmpp invite` on any member".to_owned(),
         EnrolmentError::Handshake(_) => "check this host's clock, and that the address points to the member and not to a proxy that terminates TLS".to_owned(),
         EnrolmentError::Malformed => "use the same release on all hosts".to_owned(),
     };

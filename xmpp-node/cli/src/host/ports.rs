@@ -44,7 +44,7 @@ pub(super) fn free(
         let socket = near.find(|it| TcpListener::bind(it).is_ok());
         if let Some(other) = socket.filter(|it| *it != usual) {
             say(format_args!(
-                "Note: {usual} is in use, so {section}.listen is {other}\n"
+                "Note: {usual} is in use, so {section}.listen is set to {other}\n"
             ));
         }
         all.push((section, "listen", socket.unwrap_or(usual)));

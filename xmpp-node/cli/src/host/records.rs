@@ -116,7 +116,8 @@ impl Records {
         if let Some(name) = &served.browsers {
             // A URL has one port, so members with another one are left out.
             for member in members.iter().filter(|it| it.offset == 0) {
-                let unknown = || format!("; {name}. also needs the address of {}", member.host);
+                let unknown =
+                    || format!("; {name}. also needs an address record for {}", member.host);
                 let record = address(name, member).unwrap_or_else(unknown);
                 if !records.contains(&record) {
                     records.push(record);
@@ -223,7 +224,9 @@ mod tests {
                 "one",
                 "b.test",
                 0,
-                format!("{srv} 5222 b.test.|; chat.a.test. also needs the address of b.test"),
+                format!(
+                    "{srv} 5222 b.test.|; chat.a.test. also needs an address record for b.test"
+                ),
             ),
         ] {
             let lines = Records::new(&served, &[Member { name, host, offset }]).records;

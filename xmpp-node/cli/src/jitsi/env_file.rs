@@ -98,7 +98,7 @@ fn statement(text: &str) -> Result<(&str, String, &str), String> {
             .chars()
             .all(|it| it.is_alphanumeric() || "_.-[]".contains(it))
     {
-        return Err("is neither NAME=value nor a comment, which begins with #".to_owned());
+        return Err("is neither NAME=value nor a comment (a line that begins with #)".to_owned());
     }
     let Some(rest) = rest.strip_prefix(['=', ':']) else {
         // A name alone takes its value from the environment.
@@ -116,7 +116,7 @@ fn statement(text: &str) -> Result<(&str, String, &str), String> {
         return Ok((name, value.trim_end().to_owned(), next));
     };
     let (value, next) = quoted(&rest[1..], quote)
-        .ok_or_else(|| format!("the value of {name} lacks its closing {quote}"))?;
+        .ok_or_else(|| format!("the value of {name} has no closing {quote}"))?;
     Ok((name, value, next))
 }
 
@@ -217,7 +217,7 @@ impl Expansion<'_> {
             (Some(("-", other)), None) | (Some(("+", other)), Some(_)) => self.expand(other, depth),
             (Some(("+", _)), None) => Ok(String::new()),
             (Some(("?", _)), None) => Err(
-                "needs a variable that is not set: define it above, or in the environment of this command",
+                "refers to a variable that is not set: define it earlier in the file, or in the environment of this command",
             ),
             _ => Err(MALFORMED),
         }

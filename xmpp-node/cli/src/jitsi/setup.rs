@@ -212,7 +212,7 @@ impl Outcome {
                 JitsiLogin::Tokens {
                     tokens,
                     allow_empty: true,
-                } => format!("everybody, or {}", described(tokens)),
+                } => format!("anonymous login, or {}", described(tokens)),
             },
             guest_domain: jitsi.guests.then(|| all.guest.clone()),
             muc_domain: all.muc.clone(),
@@ -273,7 +273,7 @@ impl Outcome {
             (0, _) | (_, Output::Wide) => row("Unrelated", &report.others.join(", ")),
             (count, _) => row(
                 "Unrelated",
-                &format!("{count} for Jitsi's other containers; -o wide lists them"),
+                &format!("{count} variables for Jitsi's other containers; -o wide lists them"),
             ),
         }
         report.doubts.iter().for_each(|doubt| row("Check", doubt));

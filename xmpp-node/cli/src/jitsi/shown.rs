@@ -96,7 +96,7 @@ fn set_up(details: &JitsiDetails) -> Result<&JitsiStatus, Failure> {
 fn videobridge(bridge: &Videobridge) -> String {
     let state = match (bridge.connected, bridge.seen_by_focus) {
         (false, _) => "disconnected, session can be resumed".to_owned(),
-        (true, false) => format!("connected, but jicofo is not in {}", bridge.brewery),
+        (true, false) => format!("connected, but jicofo has not joined {}", bridge.brewery),
         (true, true) => "connected".to_owned(),
     };
     let stats: String = bridge

@@ -225,7 +225,7 @@ impl Merging {
         }
         for names in owners.values().filter(|names| names.len() > 1) {
             self.notes.push(format!(
-                "{} have the same secret: was it pasted to the wrong bridge?",
+                "{} have the same secret: check that each secret was pasted for the correct bridge",
                 names.join(" and ")
             ));
         }

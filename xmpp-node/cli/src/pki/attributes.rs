@@ -44,9 +44,9 @@ impl FromStr for Attribute {
     type Err = String;
 
     fn from_str(word: &str) -> Result<Self, String> {
-        let (key, value) = word
-            .split_once(':')
-            .ok_or_else(|| format!("is not KEY:VALUE, as in CN:example.test; keys: {KEYS}"))?;
+        let (key, value) = word.split_once(':').ok_or_else(|| {
+            format!("must be KEY:VALUE, as in CN:example.test; valid keys: {KEYS}")
+        })?;
         if value.is_empty() || value.trim() != value || value.contains(char::is_control) {
             return Err(format!(
                 "the value of {key} must not be empty, begin or end with a space, or contain control characters"
@@ -64,7 +64,7 @@ impl FromStr for Attribute {
                 let names = value.split(',').map(|name| name.trim().parse());
                 return names.collect::<Result<_, _>>().map(Self::Names);
             }
-            _ => return Err(format!("{key} is not a valid key; keys: {KEYS}")),
+            _ => return Err(format!("{key} is not a valid key; valid keys: {KEYS}")),
         };
         part.check(value)?;
         Ok(Self::Subject(part, value.to_owned()))
@@ -166,7 +166,7 @@ impl Template {
         for attribute in attributes {
             match attribute {
                 Attribute::Subject(part, _) if subject.iter().any(|(other, _)| other == part) => {
-                    return usage(format!("{} is given twice", part.key()));
+                    return usage(format!("{} is specified twice", part.key()));
                 }
                 Attribute::Subject(part, value) => subject.push((*part, value.clone())),
                 Attribute::Names(more) => names.extend(more.iter().cloned()),
@@ -254,11 +254,11 @@ mod tests {
         let long = format!("CN:{}.{}", "a".repeat(60), "b".repeat(60));
         for (words, reason) in [
             ("OU:x", "CN is missing"),
-            ("CN:a.test CN:b.test", "CN is given twice"),
-            ("CN=a.test", "is not KEY:VALUE"),
+            ("CN:a.test CN:b.test", "CN is specified twice"),
+            ("CN=a.test", "must be KEY:VALUE"),
             (
                 "CM:a.test",
-                "CM is not a valid key; keys: CN, subjectAltName",
+                "CM is not a valid key; valid keys: CN, subjectAltName",
             ),
             ("CN:", "must not be empty"),
             ("CN:a_b.test", "neither an IP address nor a DNS name"),

@@ -134,7 +134,10 @@ impl Findings {
         let uses = leaf.parsed.extended_key_usage().ok().flatten();
         if uses.is_some_and(|uses| !uses.value.server_auth && !uses.value.any) {
             self.fault(
-                format!("{} is not for servers (extendedKeyUsage)", leaf.title()),
+                format!(
+                    "{} is not valid for server authentication (extendedKeyUsage)",
+                    leaf.title()
+                ),
                 "request a certificate for server authentication (serverAuth)",
             );
         }
@@ -185,7 +188,7 @@ impl Findings {
                         "{} issued another certificate but is not a CA certificate",
                         last.title()
                     ),
-                    "have a CA reissue the certificate that this one signed",
+                    "request a new certificate that is signed by a CA certificate",
                 );
             }
             path.push(at);
@@ -197,7 +200,7 @@ impl Findings {
         match namesake {
             Some(namesake) => self.fault(
                 format!(
-                    "{} has the name of the issuer of {}, but did not sign it",
+                    "{} has the same name as the issuer of {}, but did not sign that certificate",
                     namesake.title(),
                     placed.title()
                 ),
@@ -205,7 +208,7 @@ impl Findings {
             ),
             None => self.fault(
                 format!(
-                    "{} was issued by {}, which is missing in the bundle",
+                    "{} was issued by {}, which is missing from the bundle",
                     placed.title(),
                     placed.facts.issuer
                 ),
@@ -232,8 +235,10 @@ impl Findings {
         for (at, placed) in issuers.iter().enumerate() {
             if placed.der == leaf.der {
                 if !leaf.is_last() {
-                    self.warnings
-                        .push(format!("{} is the certificate itself", placed.place));
+                    self.warnings.push(format!(
+                        "{} is the server certificate, not a CA certificate",
+                        placed.place
+                    ));
                 }
             } else if whole && !path.contains(&at) {
                 self.fault(

@@ -91,7 +91,7 @@ impl RequestFacts {
         let parsed = request(der)?;
         parsed
             .verify_signature()
-            .map_err(|_| "the request is not signed by its own key".to_owned())?;
+            .map_err(|_| "the request's signature does not match its public key".to_owned())?;
         let info = &parsed.certification_request_info;
         let names = parsed.requested_extensions().and_then(|mut extensions| {
             extensions.find_map(|extension| match extension {

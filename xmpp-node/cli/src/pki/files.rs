@@ -130,7 +130,7 @@ impl Dir {
             },
         }
         if blocks.is_empty() {
-            let nothing = "holds no certificate, key or request in PEM";
+            let nothing = "contains no certificate, key or request in PEM format";
             return Err(usage(nothing.to_owned()));
         }
         let name = name.to_owned();

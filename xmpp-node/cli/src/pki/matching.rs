@@ -36,10 +36,10 @@ impl MatchCommand {
         let place = other.blocks.certificates.iter().position(|der| fits(der));
         let (key, other) = (&key.name, &other.name);
         let mut answer = Answer::of(output, &Matched { matches }, || match (matches, place) {
-            (true, _) => format!("Success: {key} is the key of {other}\n"),
+            (true, _) => format!("Success: {key} matches {other}\n"),
             (false, Some(at)) => format!("Fault: {other}: {}\n", misplaced_text(at + 1)),
             (false, None) => format!(
-                "Fault: {key} is not the key of {other}\nFix: use the key that the certificate was requested with, or request a new certificate for this key\n"
+                "Fault: {key} does not match {other}\nFix: use the key that the certificate was requested with, or request a new certificate for this key\n"
             ),
         })?;
         answer.found = !matches;
@@ -50,7 +50,7 @@ impl MatchCommand {
 fn private(file: &Contents) -> Result<Vec<u8>, Failure> {
     let fault = |reason: &str| Failure::Usage(format!("{}: {reason}", file.name));
     let key = file.blocks.keys.first();
-    let key = key.ok_or_else(|| fault("holds no private key"))?;
+    let key = key.ok_or_else(|| fault("contains no private key"))?;
     public_half(key).map_err(|reason| fault(&reason))
 }
 
@@ -64,7 +64,11 @@ fn public(file: &Contents) -> Result<Vec<u8>, Failure> {
         (None, Some(der)) => {
             request(der).map(|parsed| parsed.certification_request_info.subject_pki.raw.to_vec())
         }
-        (None, None) => return Err(fault("holds neither a certificate nor a request")),
+        (None, None) => {
+            return Err(fault(
+                "contains neither a certificate nor a certificate request",
+            ));
+        }
     }
     .map_err(|reason| fault(&reason))
 }

@@ -78,7 +78,7 @@ impl VerifyCommand {
 fn certificates(file: Contents) -> Result<Contents, Failure> {
     match file.blocks.certificates.is_empty() {
         true => Err(Failure::Usage(format!(
-            "{}: holds no certificate",
+            "{}: contains no certificate",
             file.name
         ))),
         false => Ok(file),

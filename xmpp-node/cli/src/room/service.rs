@@ -99,6 +99,7 @@ impl ServiceCommand {
                 let mut text: String = all.iter().map(|it| render(it, &rooms)).collect();
                 text += &pending_erasures(client).await?;
                 if text.is_empty() {
+                    crate::status::require_cluster(&client.status().await?)?;
                     text = format!(
                         "No room service exists. To add one, {}\n",
                         managed::advice(super::SERVE)
@@ -161,7 +162,7 @@ impl ServiceCommand {
             }
         };
         let text = format!(
-            "chat rooms are at {}, with these settings:\n{}",
+            "chat rooms are served at {}, with these settings:\n{}",
             service.domain,
             render(&service, &rooms).trim_end()
         );
@@ -305,7 +306,7 @@ fn render(service: &RoomService, rooms: &Rooms) -> String {
         if service.unlocked {
             "open immediately"
         } else {
-            "locked until their owners have configured them"
+            "locked until the owner configures them"
         },
         rooms
             .rooms

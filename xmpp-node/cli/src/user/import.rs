@@ -223,7 +223,7 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     if HEADINGS.contains(&name.trim().to_lowercase().as_str())
         && password.trim().eq_ignore_ascii_case("password")
     {
-        return Err("is a heading: remove it, or comment it out with #".into());
+        return Err("is a header line: remove it, or comment it out with #".into());
     }
     if let Some(fault) = request(name, password, false).fault() {
         return Err(format!("the {} {}", fault.key, fault.reason).into());
@@ -303,7 +303,7 @@ mod tests {
             (&long, "the password must have 1 to 1024 bytes"),
             (&endless, "is longer than 65536 bytes"),
             (&name, "the name must have 1 to 1023 bytes"),
-            ("User Name:Password", "is a heading"),
+            ("User Name:Password", "is a header line"),
             (":x", "the name must have 1 to 1023 bytes"),
             ("a@b@c:x", "the name must have 1 to 1023 bytes"),
             ("a@third.test:x", "the cluster has no such domain"),

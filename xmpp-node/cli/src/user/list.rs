@@ -70,6 +70,9 @@ impl List {
             }
             other => other.map_err(newer)?,
         };
+        if users.is_empty() {
+            crate::status::require_cluster(&client.status().await?)?;
+        }
         let listed = users.iter().map(|it| Listed {
             user: it.into(),
             display_name: &it.display_name,
@@ -156,7 +159,7 @@ type Row = [String; 4];
 fn row(user: &UserDetails) -> Row {
     let devices = user.devices.iter().map(|it| match &it.node {
         Some(node) => format!("{} at {node}", it.resource),
-        None => format!("{} (may resume)", it.resource),
+        None => format!("{} (disconnected, resumable)", it.resource),
     });
     let state = match user.disabled {
         Some(_) => "disabled",
@@ -205,7 +208,7 @@ pub(super) fn render(user: &UserDetails) -> String {
         .erasure_due
         .map(|due| format!("due at {} UTC", due.shown()));
     let state = match user.disabled {
-        Some(_) if erased.is_some() => "disabled, and its erasure is pending",
+        Some(_) if erased.is_some() => "disabled, and scheduled for erasure",
         Some(DisabledBy::Administrator) => "disabled by an administrator",
         Some(DisabledBy::Directory) => "disabled, because the user is no longer in the directory",
         None => presence(user.devices.len()),
@@ -213,7 +216,7 @@ pub(super) fn render(user: &UserDetails) -> String {
     let log_in = match (user.directory, user.keys.as_slice()) {
         (true, _) => "directory".to_owned(),
         (false, []) => "no password".to_owned(),
-        (false, keys) => format!("password, with keys for {}", keys.join(" and ")),
+        (false, keys) => format!("password, with credentials for {}", keys.join(" and ")),
     };
     let rows = [
         ("User", user.name.clone()),
@@ -233,7 +236,7 @@ pub(super) fn render(user: &UserDetails) -> String {
         (
             "Device",
             format!(
-                "{}, {place} since {} UTC, {} unconfirmed",
+                "{}, {place} since {} UTC, {} unacknowledged",
                 it.resource,
                 it.since.shown(),
                 it.queued
@@ -280,7 +283,7 @@ mod tests {
                 .collect::<Vec<_>>(),
             [
                 "USER        STATE     WAITING  DEVICES",
-                "ann@x.test  online          0  desk at xmpp2, a\u{fffd}b (may resume)",
+                "ann@x.test  online          0  desk at xmpp2, a\u{fffd}b (disconnected, resumable)",
                 "bo@x.test   disabled        3",
             ]
         );

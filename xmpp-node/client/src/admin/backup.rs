@@ -47,7 +47,8 @@ impl AdminClient {
         let read = async |mut body: Incoming| {
             loop {
                 let next = timeout(PATIENCE, body.frame()).await;
-                let next = next.map_err(|_| self.unreachable(&"no answer in time"))?;
+                let next =
+                    next.map_err(|_| self.unreachable(&"timed out waiting for a response"))?;
                 let Some(frame) = next else { return Ok(()) };
                 let frame = frame.map_err(|error| self.failed(innermost(&error)))?;
                 if let Some(piece) = frame.data_ref() {
@@ -70,7 +71,7 @@ impl AdminClient {
     ) -> Result<(), ClientError> {
         let read = async |body: Incoming| {
             let read = timeout(PATIENCE, body.collect()).await;
-            let read = read.map_err(|_| self.unreachable(&"no answer in time"))?;
+            let read = read.map_err(|_| self.unreachable(&"timed out waiting for a response"))?;
             read.map(drop)
                 .map_err(|error| self.failed(innermost(&error)))
         };

@@ -77,9 +77,7 @@ impl std::fmt::Display for Level {
 
 /// Stored data that only a newer build can read. Nothing is damaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{what} {number} is unknown to this release, and was written by a newer release: start that one"
-)]
+#[error("{what} {number} was written by a newer release and is not supported: run that release")]
 pub struct Newer {
     what: &'static str,
     number: u32,

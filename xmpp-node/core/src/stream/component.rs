@@ -236,7 +236,7 @@ impl ComponentStream {
         }
         if header.foreign_prefixes {
             return Err(StreamError::new(StreamCondition::BadNamespacePrefix)
-                .with_text("prefixes of stanzas must be declared by the stanzas"));
+                .with_text("namespace prefixes used in a stanza must be declared in that stanza"));
         }
         let domain = header
             .to

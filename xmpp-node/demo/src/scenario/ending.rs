@@ -43,7 +43,7 @@ impl Scenario {
         self.print_statuses(view).await;
         view.say(&closing(&report));
         for complaint in &complaints {
-            view.say(&format!("NOT WELL: {complaint}"));
+            view.say(&format!("FAILED: {complaint}"));
         }
         self.run.stop().await;
         view.say("stopping the nodes");

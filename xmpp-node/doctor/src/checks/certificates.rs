@@ -76,7 +76,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
                 Code::KeyMismatch,
                 Severity::Fault,
                 format!("file {}", files.key_file),
-                format!("the key does not belong to the certificate in {certificate}"),
+                format!("the private key does not match the certificate in {certificate}"),
             )
             .seen(format!("{}.certificate is {certificate}, {}.key is {}", files.section, files.section, files.key_file))
             .mended_by(format!(
@@ -360,7 +360,7 @@ fn distrust(
                 Severity::Fault,
                 &*place.object,
                 format!(
-                    "the certificate of {issuer} is missing: it is neither in the chain nor among the trusted CAs"
+                    "the certificate chain is incomplete: the certificate of {issuer} is neither in the chain nor among the trusted CAs"
                 ),
             );
             let file = place

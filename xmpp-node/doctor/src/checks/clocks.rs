@@ -42,7 +42,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     // With only two clocks, nothing tells which one is wrong.
     let by = match clocks.len() {
         0 | 1 => "this machine's",
-        _ => "most others",
+        _ => "most other nodes",
     };
     let mut found: Vec<Finding> = clocks
         .iter()
@@ -74,7 +74,7 @@ fn strangers(facts: &Facts) -> Vec<Finding> {
              {whose} is wrong, or a peer certificate has expired"
         );
         Finding::new(Code::ClockSkew, Severity::Warning, object, what).mended_by(format!(
-            "compare `date -u` on the nodes; on {whose}: timedatectl set-ntp true"
+            "compare `date -u` on the nodes; to synchronize the clock, run `timedatectl set-ntp true` on {whose}"
         ))
     };
     // Several clocks rarely fail at once, so this machine's is wrong.
@@ -134,7 +134,7 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
     }
     let finding = Finding::new(Code::ClockSkew, severity, "this machine", what);
     found.push(finding.all_seen(seen).mended_by(
-        "compare `date -u` with another machine; if this machine's clock is wrong: timedatectl set-ntp true",
+        "compare `date -u` with another machine; if this machine's clock is wrong, run `timedatectl set-ntp true`",
     ));
 }
 
@@ -160,7 +160,7 @@ fn finding(object: &str, whose: &str, off: i64, by: &str, clocks: &[Clock<'_>]) 
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)
         .all_seen(seen)
         .mended_by(format!(
-            "on {whose}: timedatectl set-ntp true; certificate checks and timestamps depend on the clock"
+            "run `timedatectl set-ntp true` on {whose}; certificate checks and timestamps depend on the clock"
         ))
 }
 

@@ -137,7 +137,7 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
     let twice = seen.into_iter().filter(|(_, members)| members.len() > 1);
     twice
         .map(|(key, members)| {
-            let what = format!("two members have the {key}");
+            let what = format!("two members share the {key}");
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.all_seen(members).mended_by(
@@ -214,7 +214,7 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
             let mut listed = members.iter().flat_map(|member| &member.peers);
             let former = listed.find(|peer| peer.name == *name && peer.id != status.id);
             let how = match former {
-                Some(_) => "it lost its state or was reset while it was a member",
+                Some(_) => "it lost its data or was reset while it was a member",
                 None => "it was removed, or never joined",
             };
             let what = format!("{name} is running but is not a member of the cluster: {how}");
@@ -315,7 +315,10 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
             "the cluster has two voters: if either fails, the service is unavailable".to_owned(),
         ),
         even if even.is_multiple_of(2) => {
-            let what = format!("{even} voters tolerate no more failures than {}", even - 1);
+            let what = format!(
+                "{even} voters provide no more fault tolerance than {}",
+                even - 1
+            );
             (Severity::Notice, what)
         }
         _ => return None,
@@ -324,7 +327,7 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
     Some(
         finding
             .seen(format!(
-                "{}: {} votes are needed",
+                "{}: a quorum requires {} votes",
                 status.name, status.votes_needed
             ))
             .mended_by(format!(
@@ -377,11 +380,11 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
             fixes.extend(wrong.map(|node| replacement(&node.name, &address)));
         }
         None => fixes.push(format!(
-            "query more members to find out which one differs, then: {}",
+            "query more members to find out which one differs, then replace it: {}",
             replacement("<name>", "<a member>")
         )),
     }
-    let what = format!("nodes that applied the same log hold different {what}");
+    let what = format!("nodes that applied the same log entries have different {what}");
     let line = |node: &&NodeStatus| format!("{}: {} at {}", node.name, digest(node), node.applied);
     let finding = Finding::new(code, Severity::Fault, cluster(first), what);
     let finding = finding.all_seen(nodes.iter().map(line));

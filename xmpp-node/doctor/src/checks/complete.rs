@@ -56,7 +56,7 @@ fn foreign(facts: &Facts) -> Vec<Finding> {
             .map(|record| zone::seen(&owner, record))
             .collect();
         lines.dedup();
-        let line = format!("{} presents a certificate that no member has", port.address);
+        let line = format!("{} presents a certificate that does not belong to any member", port.address);
         finding.seen(line).mended_by(format!(
             "use a different domain for one of the two systems; if the other server is obsolete, remove its \
              DNS record:\n{}",

@@ -67,7 +67,7 @@ fn unanswered(resolver: &Resolver) -> Option<Finding> {
     let name = &resolver.name;
     let what = match name.parse::<std::net::SocketAddr>() {
         Ok(at) => format!("the DNS server {at} does not answer"),
-        Err(_) => "the system's DNS does not answer".to_owned(),
+        Err(_) => "the system's DNS server does not answer".to_owned(),
     };
     let finding = Finding::new(
         Code::DnsUnanswered,
@@ -121,7 +121,10 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
         let what = format!("No DNS A or AAAA records for {right}: it has no SRV record");
         let severity = severity(facts, service);
         let finding = Finding::new(Code::SrvMissing, severity, object(&right), what)
-            .seen(format!("{} has no record of that name", resolver.name))
+            .seen(format!(
+                "{} returned no record for that name",
+                resolver.name
+            ))
             .mended_by(zone::wanted(facts, service));
         return vec![finding];
     };
@@ -219,7 +222,7 @@ fn ttl(right: &str, record: &Srv) -> Option<Finding> {
     const WEEK: u32 = 604_800;
     let effect = match record.ttl {
         0 => "answers are not cached, so every connection attempt depends on the DNS server",
-        ttl if ttl > WEEK => "resolvers may keep using an outdated record for that long",
+        ttl if ttl > WEEK => "resolvers may keep using an outdated record until the TTL expires",
         _ => return None,
     };
     let what = format!("the TTL is {} s: {effect}", record.ttl);
@@ -273,7 +276,7 @@ fn no_address(
                 ..record.clone()
             };
             (
-                ": the target has no final dot in the zone file, so the domain was appended to it",
+                ": the target has no trailing dot in the zone file, so the domain was appended to it",
                 zone::mended(&right, &mended),
             )
         }

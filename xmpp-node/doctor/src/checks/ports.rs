@@ -66,7 +66,7 @@ fn opened(facts: &Facts, port: &Port) -> String {
     if let Some(node) = members.iter().find(moved) {
         let right = zone::address(&node.host, node.ip.as_slice());
         return format!(
-            "{} is at another address; replace the record for {ip} with:\n{right}",
+            "{} has a different address; replace the record for {ip} with:\n{right}",
             node.node
         );
     }

@@ -95,11 +95,11 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
             "raise `clients.anonymous_users` on all nodes, and restart them one at a time",
         ),
         "room_occupants" => (
-            "occupants of the largest room",
+            "occupants in the largest room",
             "split the occupants across several rooms; run `xmpp room list` to see the size of each room",
         ),
         "kept_bytes" => (
-            "bytes of the memory budget for rooms",
+            "bytes of the rooms' memory budget",
             "`xmpp abuse top` shows the heaviest users; raise the budget with `xmpp cluster limits --budget \
              muc=SIZE`, or remove unused rooms with `xmpp room remove NAME`",
         ),

@@ -41,7 +41,7 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
         (RefusalReason::WrongSecret, Some(other)) => (
             Code::SecretOfAnotherBridge,
-            format!("the bridge has the secret of {other}"),
+            format!("the bridge uses the secret of {other}"),
             format!("{reveal}, or rename the bridge to {other} if its name is wrong"),
         ),
         (RefusalReason::WrongSecret, None) => {
@@ -57,7 +57,7 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
         (RefusalReason::UnknownBridge, Some(other)) => (
             Code::UnknownBridge,
             format!(
-                "no bridge has that name, but the connecting program has the secret of {other}"
+                "no bridge has that name, but the connecting program uses the secret of {other}"
             ),
             format!(
                 "set the unique name in the bridge's settings to {other}, or run `xmpp callbridge add {name}`"
@@ -141,7 +141,7 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
     Some(
         finding
             .seen(format!(
-                "attached to {at}, {} stanzas queued",
+                "connected to {at}, {} stanzas queued",
                 bridge.queue.stanzas
             ))
             .mended_by(format!(

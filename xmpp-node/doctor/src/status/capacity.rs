@@ -18,8 +18,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             Code::DiskNearlyFull,
             format!("node {node}"),
             format!("the disk of {node}"),
-            "a store on this disk stops writing when only the reserved space is left, and the node exits if \
-             it cannot write",
+            "the store stops writing when only the reserved space is left; if the disk fills up completely, the node exits",
             format!("free up space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
         ),
         Resource::StoreDisk => (
@@ -32,7 +31,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
         Resource::Budget => (
             Code::BudgetNearlyFull,
             format!("module {module}"),
-            format!("the budget of {module}"),
+            format!("the memory budget of {module}"),
             "at the limit, clients get resource-constraint errors",
             format!("{TOP_USERS}; {IF_MEMORY} --budget {module}=SIZE"),
         ),
@@ -46,7 +45,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
         Resource::Offline => (
             Code::OfflineNearlyFull,
             "limit state_bytes".to_owned(),
-            "offline storage, which is half of state_bytes,".to_owned(),
+            "offline message storage (half of state_bytes)".to_owned(),
             "at the limit, messages for offline users are returned as errors",
             format!("{TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
         ),

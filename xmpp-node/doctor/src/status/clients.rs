@@ -82,7 +82,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         what,
     );
     let seen = format!(
-        "{count} since {}, the last from {from} at {}; {logins} logins in the same period",
+        "{count} rejections since {}, most recently from {from} at {}; {logins} successful logins in the same period",
         since.shown(),
         at.shown()
     );

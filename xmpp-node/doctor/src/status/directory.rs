@@ -26,11 +26,11 @@ pub(crate) fn fails(
     let what = match severity {
         Severity::Fault => {
             format!(
-                "the users in the directory of {domain} cannot log in; existing sessions are not affected"
+                "the directory users of {domain} cannot log in; existing sessions are not affected"
             )
         }
         Severity::Warning | Severity::Notice => {
-            format!("the directory of {domain} is only partly working")
+            format!("the directory of {domain} is partially unavailable")
         }
     };
     Finding::new(
@@ -74,8 +74,7 @@ fn without_offer(domain: &DomainStatus) -> Option<Finding> {
         ..
     } = domain;
     (!without_offer.is_empty() && domain.directory.is_none()).then(|| {
-        let what = format!("{name} offers only SCRAM-SHA-1, for which {lack_sha1} users have no keys: they can log in only if \
-         their clients send the user's address in the stream header");
+        let what = format!("{name} offers only SCRAM-SHA-1, but {lack_sha1} users have no SCRAM-SHA-1 credentials: they can log in only if their clients send the user's address in the stream header");
         Finding::new(Code::MechanismMissing, Severity::Warning, format!("domain {name}"), what)
             .all_seen(without_offer.clone())
             .mended_by("set the password of each affected user again with `xmpp user password <name>` (the same password can be reused)")

@@ -18,7 +18,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             Code::RoundTripTooLong,
             severity,
             format!("link {one} - {two}"),
-            format!("the round trip between {one} and {two} is {ms} ms, but timing.quorum_grace allows {limit} ms"),
+            format!("the round-trip time between {one} and {two} is {ms} ms, but timing.quorum_grace allows at most {limit} ms"),
         );
         Some(
             finding

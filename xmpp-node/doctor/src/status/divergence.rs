@@ -10,7 +10,7 @@ use crate::finding::{Finding, Severity};
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let finding = |name: &str| {
         let what = format!(
-            "the state of {name} differs from that of other members, and this member may hold the only copy of accepted stanzas"
+            "the state of {name} has diverged from the other members, and {name} may hold the only copy of some accepted stanzas"
         );
         Finding::new(
             Code::StateDiffers,

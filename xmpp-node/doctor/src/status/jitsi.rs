@@ -82,7 +82,7 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         return vec![
             finding
                 .seen(format!(
-                    "no connection of {user} has announced a videobridge"
+                    "no videobridge has announced itself through the account {user}"
                 ))
                 .mended_by(format!("start a videobridge; {CONNECT}")),
         ];

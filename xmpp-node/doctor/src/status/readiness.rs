@@ -14,7 +14,10 @@ fn own(status: &NodeStatus) -> Option<Finding> {
     if status.ready.ok || status.divergence.is_some() {
         return None;
     }
-    let what = format!("the node accepts no stanzas: {}", status.ready.reason);
+    let what = format!(
+        "the node does not accept stanzas: {}",
+        reason::explained(&status.ready.reason)
+    );
     let object = format!("node {}", status.name);
     let mut finding = Finding::new(Code::NotReady, Severity::Fault, object, what);
     finding.since = Some(status.last_state_change);
@@ -34,8 +37,7 @@ fn advice(status: &NodeStatus) -> String {
             "wait until the node has stopped or left the cluster, or cancel draining with the admin request `drain`"
         }
         _ if why == OUTDATED => {
-            "start the members that ran last: after they elect a leader, this node rejoins automatically as \
-             a new member"
+            "start the members that were running most recently: after they elect a leader, this node automatically rejoins as a new member"
         }
         _ if why == reason::DISK_HANGS || status.health().hanging().is_some() => {
             "repair the disk of node.dir (check `dmesg` for the cause); the node then resumes automatically"
@@ -84,12 +86,16 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             return None;
         }
         let name = &peer.name;
-        let what = format!("{name} is reachable from the other members, but accepts no stanzas");
+        let what =
+            format!("{name} is reachable from the other members, but does not accept stanzas");
         let object = format!("node {name}");
         let finding = Finding::new(Code::MemberNotReady, Severity::Warning, object, what);
         Some(
             finding
-                .seen(format!("{name} reports: {}", health.ready.reason))
+                .seen(format!(
+                    "{name} reports: {}",
+                    reason::explained(&health.ready.reason)
+                ))
                 .mended_by(format!(
                     "keep all other members running; run `xmpp doctor` on {name} for instructions"
                 )),

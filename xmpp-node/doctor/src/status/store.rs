@@ -27,14 +27,11 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
             "no action is required; do not remove another member until the copy has finished".to_owned()
         }
         (StoreState::Gap, StoreBackend::Postgresql) => {
-            "if a restore is running, wait for it; otherwise start the database server that has the newest \
-             copy, or switch to that server with `xmpp store move postgresql`; only if no copy has the records, \
-             accept their loss with `xmpp store accept-gap`"
+            "if a restore is running, wait for it to finish; otherwise, start the database server that has the newest copy, or switch to that server with `xmpp store move postgresql`; only if no copy has the records, accept their loss with `xmpp store accept-gap`"
                 .to_owned()
         }
         (StoreState::Gap, StoreBackend::Sqlite) => {
-            "start the members that are down; only if none of them can be started, copy any store/damaged \
-             directory to a safe place, and accept the loss of the records with `xmpp store accept-gap`"
+            "start the members that are down; only if none of them can be started, back up the store/damaged directory (if there is one), then accept the loss of the records with `xmpp store accept-gap`"
                 .to_owned()
         }
         (_, StoreBackend::Postgresql) => {
@@ -57,7 +54,7 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         }
     };
     let words = match (store.state, store.backend) {
-        (StoreState::Gap, StoreBackend::Postgresql) => "lacks records",
+        (StoreState::Gap, StoreBackend::Postgresql) => "is missing records",
         (state, _) => state.words(),
     };
     let (object, what) = match store.backend {
@@ -74,7 +71,7 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
     Some(
         finding
             .seen(format!(
-                "{name} has record {} of {}",
+                "{name} has written {} of {} records",
                 store.cursor, store.last
             ))
             .mended_by(fix),
@@ -95,9 +92,7 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     };
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
-        "repair the stores (run `xmpp store show` on each member); to gain time, if the nodes have enough \
-         memory, run `xmpp cluster limits --budget store=SIZE`; to deliver messages without archiving them, \
-         run `xmpp chat enable --without archive`",
+        "repair the stores (run `xmpp store show` on each member); if the nodes have enough memory, enlarge the journal temporarily with `xmpp cluster limits --budget store=SIZE`; to deliver messages without archiving them, run `xmpp chat enable --without archive`",
     ))
 }
 

@@ -119,8 +119,8 @@ impl Display for Fault {
                 "has a nonstandard PEM block (for example, an indented one) that some programs skip: format \
                  it like the other blocks, or delete it"
             }
-            Problem::Absent(Wanted::Certificate) => "holds no certificate (PEM, BEGIN CERTIFICATE)",
-            Problem::Absent(Wanted::Key) => "holds no private key in PEM",
+            Problem::Absent(Wanted::Certificate) => "contains no certificate (PEM, BEGIN CERTIFICATE)",
+            Problem::Absent(Wanted::Key) => "contains no private key in PEM format",
         })
     }
 }

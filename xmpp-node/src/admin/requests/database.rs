@@ -118,7 +118,7 @@ impl Node {
         };
         backend.towards(server, &owner, is_awaited.then_some(&place)).map_err(|Foreign| {
             let text = match owner.cluster == self.streams.applied.router().cluster() {
-                true => format!("contains the store of another cluster with the id {}, or an earlier store of this cluster", owner.cluster),
+                true => format!("contains the store of another cluster that has the same ID ({}), or an earlier store of this cluster", owner.cluster),
                 false => format!("contains the store of another cluster, {}", owner.cluster),
             };
             AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {place} {text}")).with_fix(

@@ -180,7 +180,7 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_domain(name)),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => {
-                Err(has_users("gained new users during the removal")
+                Err(has_users("had users added while it was being removed")
                     .with_fix("try again; if a directory adds the users, remove the directory from the domain first"))
             }
             other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
@@ -214,7 +214,7 @@ impl Node {
             {
                 Err(AdminError::new(
                     ErrorCode::Conflict,
-                    format!("{field}: Jitsi needs {domain}"),
+                    format!("{field}: {domain} is in use by Jitsi"),
                 )
                 .with_fix("run `xmpp jitsi remove` to remove Jitsi and its domains"))
             }

@@ -127,7 +127,7 @@ impl Node {
             ErasureTarget::User { name } => {
                 let jid = Jid::parse(&address(name, &self.settings.domain)).ok();
                 jid.filter(Jid::is_bare).map(Target::User).ok_or_else(|| {
-                    let text = format!("targets: {named}: this is not the name of a user");
+                    let text = format!("targets: {named}: not a valid user name");
                     AdminError::new(ErrorCode::Invalid, text)
                 })
             }

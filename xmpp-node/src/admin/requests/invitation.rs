@@ -42,7 +42,7 @@ impl Node {
         let expires = Timestamp::from_unix_ms(expires);
         let tls = &self.settings.tls;
         tls.invitations().add(&secret, &cluster, expires);
-        info!(%expires, "an invitation was made");
+        info!(%expires, "created an invitation");
         let made = Invitation::new(self.settings.advertise.clone(), &ca, secret);
         Ok(admin::Invitation {
             invitation: Some(made.text()),
@@ -55,7 +55,7 @@ impl Node {
     pub(super) fn revoke(&self) -> u32 {
         let count = self.settings.tls.invitations().revoke(Timestamp::now());
         if count > 0 {
-            info!(count, "invitations were revoked");
+            info!(count, "revoked the invitations");
         }
         count
     }
@@ -104,14 +104,14 @@ impl Node {
             .admit(&request.secret, &cluster, from, now);
         admitted.inspect_err(|reason| {
             if !matches!(reason, InvitationError::Throttled { .. }) {
-                warn!(%from, %reason, "a host was not admitted");
+                warn!(%from, %reason, "rejected a host's request to join");
             }
         })?;
         let name = request.name.clone();
         // The name of a member that is gone is free: a node that joins with it replaces that member.
         let is_taken = |peer: &PeerStatus| peer.name == name && peer.reachable;
         if name == self.settings.name || self.status().peers.iter().any(is_taken) {
-            let text = format!("a running member has the name {name}");
+            let text = format!("a running member already has the name {name}");
             return Err(AdminError::new(ErrorCode::Conflict, text)
                 .with_fix("choose another name for this node with --name"));
         }
@@ -128,7 +128,7 @@ impl Node {
             })
         };
         let enrolled = self.with_authorities(issue).await?;
-        info!(name, %from, "an invited host got its certificate");
+        info!(name, %from, "issued a certificate to an invited host");
         Ok(enrolled)
     }
 

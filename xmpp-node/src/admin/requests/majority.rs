@@ -136,7 +136,7 @@ fn restart(
         return Err(why);
     }
     if !has_contact {
-        return Err("this node has no contact with a leader that has a quorum".to_owned());
+        return Err("this node cannot reach a leader that has a quorum".to_owned());
     }
     if status.leader.as_ref().is_some_and(|it| it.name == name) && !others.is_empty() {
         return Err(format!("{name} is the leader: transfer leadership first"));
@@ -226,8 +226,8 @@ mod tests {
             (".o.", None),
             ("..h", None),
             ("..u", None),
-            ("h..", Some("xmpp1 has a disk that hangs")),
-            (".h.", Some("xmpp2 has a disk that hangs")),
+            ("h..", Some("xmpp1 has a stalled disk")),
+            (".h.", Some("xmpp2 has a stalled disk")),
             ("n..", Some("xmpp1 is not ready")),
             (".n.", Some("xmpp2 is not ready")),
             (".d.", Some("xmpp2 is not ready")),
@@ -240,7 +240,7 @@ mod tests {
         let leader = restart(&status("..."), &[2, 3].into(), "xmpp1", true);
         check("the leader", leader, Some("transfer leadership first"));
         let cut_off = restart(&status("..."), &[1, 2].into(), "xmpp3", false);
-        check("no contact", cut_off, Some("no contact"));
+        check("no contact", cut_off, Some("cannot reach a leader"));
     }
 
     #[test]
@@ -250,8 +250,8 @@ mod tests {
             (".d.", &[1, 2], None),
             (".o.", &[1, 2], None),
             (".h.", &[1, 2, 3], None),
-            (".h.", &[1, 2], Some("xmpp2 has a disk that hangs")),
-            ("h..", &[1, 2], Some("xmpp1 has a disk that hangs")),
+            (".h.", &[1, 2], Some("xmpp2 has a stalled disk")),
+            ("h..", &[1, 2], Some("xmpp1 has a stalled disk")),
             (".n.", &[1, 2], Some("xmpp2 is not ready")),
             (".un", &[1, 2, 3], Some("xmpp2 is not reachable; xmpp3")),
         ] {
@@ -267,7 +267,7 @@ mod tests {
             (".o.", None),
             (".nn", None),
             (".n.", Some("xmpp2 is not ready")),
-            (".hn", Some("xmpp2 has a disk that hangs")),
+            (".hn", Some("xmpp2 has a stalled disk")),
             (".un", Some("xmpp2 is not reachable")),
         ] {
             let verdict = successor(&status(members), &[2, 3].into(), 2);

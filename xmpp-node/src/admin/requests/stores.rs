@@ -25,10 +25,11 @@ impl Node {
         };
         let status = store.status();
         let Some(status) = status.filter(|it| it.state == StoreState::Gap || is_left(it)) else {
-            return Err(
-                AdminError::new(ErrorCode::Conflict, "the store of this node has no gap")
-                    .with_fix("check the state of the store with `xmpp store show`"),
-            );
+            return Err(AdminError::new(
+                ErrorCode::Conflict,
+                "the store of this node is not missing any records",
+            )
+            .with_fix("check the state of the store with `xmpp store show`"));
         };
         if let Some(name) = store.member_with_server() {
             let text = format!("{name} is connected to a PostgreSQL server that has all records");
@@ -52,8 +53,7 @@ impl Node {
         for database in kept {
             warn!(
                 database,
-                "this database is not emptied, because it may have records that are missing from \
-                 the current store; data that you erase later remains in this database"
+                "this database is not emptied, because it may have records that are missing from the current store; later erasures do not apply to this database"
             );
         }
         store.accept_gap();

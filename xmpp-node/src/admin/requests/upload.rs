@@ -41,7 +41,10 @@ impl Node {
             {
                 let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
                 let mut error = self.level_failure(refused, Level::V0_4);
-                error.message = format!("upload.bucket has a prefix or a CA: {}", error.message);
+                error.message = format!(
+                    "upload.bucket: cannot use a prefix or a CA: {}",
+                    error.message
+                );
                 return Err(error);
             }
             keep_secret(bucket, old_bucket)?;

@@ -75,7 +75,7 @@ impl Hook {
             .await
             .map_err(causes)
             .map_err(unreached)?;
-        let form = r#"let it answer 200 with {"result":"yes"}, "no" or "gone""#;
+        let form = r#"the hook must return status 200 with {"result":"yes"}, "no" or "gone""#;
         match response.status() {
             StatusCode::OK => {}
             status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {

@@ -84,7 +84,7 @@ impl Directory {
             }
             Err(fault) => {
                 if status.fault.is_none() {
-                    warn!(domain = self.domain, %fault, fix = fault.fix, "cannot compare the directory with the users");
+                    warn!(domain = self.domain, %fault, fix = fault.fix, "cannot synchronize users with the directory");
                 }
                 status.fault = Some(fault);
             }
@@ -120,7 +120,7 @@ async fn compare(
         return Err(fault(
             "ldap.filter",
             format!(
-                "{missing} users are missing from the directory at once; as a precaution, no user is disabled for 30 minutes"
+                "{missing} users disappeared from the directory at the same time; as a precaution, no user is disabled for 30 minutes"
             ),
             "check that the server has all entries; if these users were removed on purpose, wait \
              or run `xmpp user disable`",

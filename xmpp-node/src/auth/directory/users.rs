@@ -34,8 +34,7 @@ pub(crate) struct Users<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum UpdateError {
     #[error(
-        "this user name belongs to another person; an administrator must remove the existing \
-         user or set that user's password"
+        "this user name is already taken by a different account; an administrator must remove the existing user or set that user's password"
     )]
     AnotherPerson,
     #[error("the cluster has the maximum number of users (clients.users)")]
@@ -111,7 +110,7 @@ impl Users<'_> {
             };
             self.propose(command.into(), UpdateError::TooManyUsers)
                 .await?;
-            info!(%user, "admitted a user of the directory");
+            info!(%user, "added a user from the directory");
         }
         match self.groups(person).filter(|it| *it != membership) {
             Some(new) => {
@@ -145,7 +144,7 @@ impl Users<'_> {
                 UpdateError::Undecided,
             )
             .await?;
-            info!(%user, "disabled a user that has left the directory");
+            info!(%user, "disabled a user who is no longer in the directory");
         }
         if !membership.groups.is_empty() {
             self.propose(

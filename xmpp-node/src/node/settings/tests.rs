@@ -194,7 +194,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("component", "chain = \"empty\""),
             "component.chain",
-            "holds no certificate",
+            "contains no certificate",
         ),
         (
             with("component", "chain = \"absent\""),
@@ -204,12 +204,12 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("peer", "listen = \"[::]:5223\""),
             "peer.listen",
-            "taken by component.listen",
+            "already used by component.listen",
         ),
         (
             with("xmpp", "also_at = [\"192.0.2.2\"]"),
             "xmpp.also_at",
-            "taken by component.listen",
+            "already used by component.listen",
         ),
         (
             instead("test:7222", "test"),
@@ -219,7 +219,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("admin", "listen = \"on\""),
             "admin.listen",
-            "nor \"off\"",
+            "or \"off\"",
         ),
         (
             with("admin", &format!("socket = \"{}\"", "s".repeat(101))),
@@ -239,7 +239,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("cluster", "sealing_key = \"short\""),
             "cluster.sealing_key",
-            "neither 32 bytes",
+            "must contain 32 bytes",
         ),
         (
             with("cluster", "sealing_key = \"absent\""),
@@ -279,7 +279,7 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
         (
             with("timing", "election_min = \"300ms\""),
             "timing.election_max",
-            "above timing.election_min",
+            "greater than timing.election_min",
         ),
         ("[node\n".to_owned(), "(file)", "line 1"),
     ];
@@ -326,12 +326,12 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
         (
             &|p| p.write("xmpp1.key", "?"),
             "peer.key",
-            "holds no private key",
+            "contains no private key",
         ),
         (
             &|p| p.write("ca.crt", "?"),
             "peer.ca",
-            "holds no certificate",
+            "contains no certificate",
         ),
         (
             &|p| {
@@ -398,7 +398,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "identifies xmpp-cluster:node/xmpp2, not xmpp-cluster:node/xmpp1",
+            "is a certificate for xmpp-cluster:node/xmpp2, not for xmpp-cluster:node/xmpp1",
         ),
         (
             &|p| {
@@ -411,7 +411,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "identifies xmpp-cluster:operator",
+            "is a certificate for xmpp-cluster:operator",
         ),
         (
             &|p| {

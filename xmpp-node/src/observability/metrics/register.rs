@@ -85,7 +85,7 @@ impl Metrics {
             "kept_bytes": self.kept_bytes, "Bytes stored by all modules, plus pending requests \
                  to or from shared bridges; run `xmpp cluster limits` to see the budgets";
             "users": self.users, "Users that administrators have added";
-            "temporary_users": self.temporary_users, "Temporary users, who have no password and exist only during their sessions";
+            "temporary_users": self.temporary_users, "Anonymous users, who have no password and exist only during their sessions";
             "client_sessions": self.clients, "Client sessions, including disconnected sessions that can be resumed";
             "rooms": self.rooms, "Number of chat rooms";
             "room_occupants": self.occupants, "Occupants of all chat rooms";

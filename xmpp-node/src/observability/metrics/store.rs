@@ -40,7 +40,7 @@ const GAUGES: [(&str, &str); 6] = [
     ("store_bytes", "Size of the store's database in bytes."),
     (
         "store_journal_bytes",
-        "Size in bytes of the lookups, plus the journal records not yet written to the stores.",
+        "Size in bytes of the pending store queries, plus the journal records not yet written to the stores.",
     ),
     (
         "store_journal_limit_bytes",

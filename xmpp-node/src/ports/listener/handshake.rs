@@ -88,7 +88,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             Ok(secured) => Some(secured),
             // Other errors are those of the socket, as after a health check.
             Err(error) if fits && error.kind() == io::ErrorKind::InvalidData => {
-                let detail = format!("the TLS handshake at {} has failed: {error}", port.key());
+                let detail = format!("the TLS handshake at {} failed: {error}", port.key());
                 context.refuse(ClientRefusalCause::Tls, source, &detail);
                 None
             }

@@ -217,7 +217,7 @@ impl Bucket {
         // The URL has a signature.
         let failed = |error: reqwest::Error| {
             format!(
-                "{what} has failed: {:#}",
+                "{what} failed: {:#}",
                 anyhow::Error::new(error.without_url())
             )
         };
@@ -261,13 +261,13 @@ async fn request<T>(
     operation: impl Future<Output = Result<T, s3::Error>>,
 ) -> Result<T, String> {
     let done = timeout(TIMEOUT, operation).await;
-    let done = done.map_err(|_| format!("{what} has timed out"))?;
+    let done = done.map_err(|_| format!("{what} timed out"))?;
     done.map_err(|error| match &error.last.answer {
         Some(answer) if answer.status.is_success() => {
             "the response is not an object list".to_owned()
         }
         Some(answer) => refusal(what, answer),
-        None => format!("{what} has failed: {}", error.cause()),
+        None => format!("{what} failed: {}", error.cause()),
     })
 }
 

@@ -39,14 +39,16 @@ const GONE: UploadError = UploadError(
 );
 const OVERTAKEN: UploadError = UploadError(
     StatusCode::CONFLICT,
-    "another PUT request for this slot has started",
+    "another PUT request for this upload slot is in progress",
 );
 const TOO_LONG: UploadError = UploadError(
     StatusCode::PAYLOAD_TOO_LARGE,
-    "the file is larger than its slot",
+    "the file is larger than the size requested for its upload slot",
 );
-const TOO_SHORT: UploadError =
-    UploadError(StatusCode::BAD_REQUEST, "the file is smaller than its slot");
+const TOO_SHORT: UploadError = UploadError(
+    StatusCode::BAD_REQUEST,
+    "the file is smaller than the size requested for its upload slot",
+);
 
 /// When this node may propose its next part.
 #[derive(Debug, Default)]

@@ -48,7 +48,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         if consensus.raft.is_leader()
             && let Err(error) = consensus.settle_addresses(&members).await
         {
-            warn!(%error, "the new address of a member is not in the membership yet");
+            warn!(%error, "a member's new address has not been saved in the cluster membership yet");
         }
     }
 }

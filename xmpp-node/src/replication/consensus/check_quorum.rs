@@ -48,9 +48,11 @@ enum Remedy {
 impl Troubles {
     fn remedy(&self, times: &Times) -> Option<Remedy> {
         if self.unanswered >= times.stall {
-            Some(Remedy::StepDown("no quorum answers"))
+            Some(Remedy::StepDown("a quorum of members does not respond"))
         } else if self.uncommitted >= 2 * times.stall {
-            Some(Remedy::StepDown("no quorum writes its entries"))
+            Some(Remedy::StepDown(
+                "a quorum of members does not write its log entries",
+            ))
         } else if self.unreached >= 2 * times.silence {
             Some(Remedy::HandOver(
                 "the other members cannot reach its peer port",
@@ -145,7 +147,7 @@ impl Consensus {
     /// that never stands is always safe.
     async fn step_down(&self, reason: &str) {
         let term = self.term();
-        warn!(term, reason, "this node steps down");
+        warn!(term, reason, "this node is stepping down as leader");
         // The vote needs this node's disk, so openraft may take the node for the leader for long.
         self.resigned.send_replace(Some(term));
         // No log is longer than this one, whatever the node still appends.

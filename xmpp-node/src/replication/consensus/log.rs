@@ -128,7 +128,7 @@ impl Default for LogOptions {
             idle: Duration::from_millis(120),
             must_exist: false,
             fatal: Arc::new(|error| {
-                tracing::error!(%error, "the log failed; exiting");
+                tracing::error!(%error, "cannot write the Raft log; exiting");
                 std::process::exit(1);
             }),
             synced: Arc::new(|_| ()),

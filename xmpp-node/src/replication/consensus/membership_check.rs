@@ -264,7 +264,12 @@ impl Consensus {
         // Read later, so that it is never behind.
         let Memory { run, request, .. } = self.memory();
         let logged = (logged.run, logged.last_request);
-        (logged > (run, request)).then(|| format!("the log knows run {} of this node", logged.0))
+        (logged > (run, request)).then(|| {
+            format!(
+                "the Raft log contains commands from a later start of this node (run {})",
+                logged.0
+            )
+        })
     }
 
     async fn ask(&self, link: Link, question: &Bytes) -> Option<Reply> {
@@ -284,7 +289,7 @@ impl Consensus {
     /// Takes an answer into account. The member that gave it may know less at the next question, or be gone.
     fn hear(&self, id: u64, name: &str, answer: &Answer) {
         if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
-            self.runs.condemn(&format!("{name} knows that {how}"));
+            self.runs.condemn(&format!("{name} reports that {how}"));
         }
         self.record_report(id, &answer.said);
         for (id, said) in &answer.others {

@@ -87,7 +87,7 @@ pub(crate) async fn recover<T>(
         for (entry, expected) in entries.into_iter().zip(next..) {
             ensure!(
                 entry.log_id.index == expected,
-                "the Raft log lacks entry {expected}"
+                "the Raft log is missing entry {expected}"
             );
             match &entry.payload {
                 Payload::Normal(batch) => guard

@@ -101,7 +101,7 @@ impl Rescued {
         let entries = entries.unwrap_or_default().into_iter();
         for (entry, index) in entries.filter(|it| it.log_id.index >= first).zip(first..) {
             if entry.log_id.index != index {
-                rescued.incomplete = Some(format!("the Raft log lacks entry {index}"));
+                rescued.incomplete = Some(format!("the Raft log is missing entry {index}"));
                 break;
             }
             if intact.is_some_and(|intact| index == first.max(intact + 1)) {

@@ -162,12 +162,12 @@ pub(super) async fn keep_connected(
             Ok(opened) => {
                 let hello = opened.hello.clone();
                 let run = hello.run;
-                tracing::info!(peer = %wanted.name, address = %target, run, "link up");
+                tracing::info!(peer = %wanted.name, address = %target, run, "peer connection established");
                 let side = dialer.connect(&hello, &core);
                 let serial = registry.outgoing_up(&hello);
                 let since = Instant::now();
                 let reason = dialer.run(opened, side, &core, &stop).await;
-                tracing::info!(peer = %wanted.name, ?reason, "link down");
+                tracing::info!(peer = %wanted.name, ?reason, "peer connection lost");
                 registry.outgoing_down(wanted.id, serial, reason);
                 told = None;
                 if since.elapsed() >= STABLE_AFTER {
@@ -183,10 +183,10 @@ pub(super) async fn keep_connected(
             // Each cause is logged once, not at each attempt.
             let text = error.to_string();
             if told.as_ref() == Some(&text) {
-                tracing::debug!(peer = %wanted.name, address = %target, %error, "still no link");
+                tracing::debug!(peer = %wanted.name, address = %target, %error, "still cannot connect to the peer");
             } else {
                 let cause = cause(&error);
-                tracing::warn!(peer = %wanted.name, address = %target, %error, cause, "no link");
+                tracing::warn!(peer = %wanted.name, address = %target, %error, cause, "cannot connect to the peer");
                 registry.failed(wanted.id, error.failure());
                 if let Some(reason) = &refusal {
                     registry.refused(wanted.id, reason.clone());

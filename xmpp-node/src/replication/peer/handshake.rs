@@ -81,6 +81,7 @@ impl DialError {
         let cause = match self {
             Self::Resolve { .. } => LinkCause::NoAddress,
             Self::Connect { .. } | Self::Timeout | Self::ShuttingDown => LinkCause::NoAnswer,
+            Self::Handshake(error) if is_other_protocol(error) => LinkCause::Refused,
             Self::Handshake(error) => match error.get_ref() {
                 Some(inner) if inner.is::<rustls::Error>() => LinkCause::Certificate,
                 _ => LinkCause::NoAnswer,
@@ -101,6 +102,12 @@ impl DialError {
     }
 }
 
+/// Whether the response was not TLS, as from the client port, which begins with STARTTLS.
+fn is_other_protocol(error: &io::Error) -> bool {
+    let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
+    matches!(inner, Some(rustls::Error::InvalidMessage(_)))
+}
+
 /// The error in terms that an administrator understands. If our own verifier refused the peer's certificate, its reason
 /// is deep in the error. If the peer refused ours, TLS tells us only that.
 fn reason(error: &io::Error) -> String {
@@ -109,6 +116,9 @@ fn reason(error: &io::Error) -> String {
     };
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
     match inner {
+        _ if is_other_protocol(error) => {
+            "the port does not use TLS, so it is not a peer port".to_owned()
+        }
         Some(rustls::Error::AlertReceived(
             AccessDenied | BadCertificate | CertificateExpired | CertificateUnknown | UnknownCA,
         )) => "the peer does not accept this node's certificate; see the peer's log for the reason"

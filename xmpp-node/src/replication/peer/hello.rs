@@ -113,7 +113,7 @@ pub enum Refusal {
     #[error("the hello frame is malformed")]
     Malformed,
     /// The certificate has no node role.
-    #[error("the certificate carries no node role")]
+    #[error("the certificate does not have the node role")]
     NoRole,
     /// The certificate belongs to another node.
     #[error(

@@ -25,10 +25,10 @@ pub const FRAME_COST_BYTES: usize = 256;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
     /// The link is not connected; nothing was sent.
-    #[error("the link is down")]
+    #[error("there is no connection to the peer")]
     Down,
     /// The queue or the number of requests in flight is at its bound; nothing was sent.
-    #[error("the link's queue is full")]
+    #[error("the send queue for the peer is full")]
     Full,
     /// The body is above [`MAX_BODY_BYTES`]: the request's (nothing was
     /// sent), or the answer's.

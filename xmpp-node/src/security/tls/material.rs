@@ -215,7 +215,9 @@ impl PeerMaterial {
             (Err(error), _) => return Err(fault(error.to_string())),
             (Ok(identity), Some(role)) if *role != identity => {
                 let (found, wanted) = (identity.uri(), role.uri());
-                return Err(fault(format!("identifies {found}, not {wanted}")));
+                return Err(fault(format!(
+                    "is a certificate for {found}, not for {wanted}"
+                )));
             }
             (Ok(_), _) => {}
         }

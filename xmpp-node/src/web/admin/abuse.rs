@@ -29,7 +29,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         a.button href="/abuse/rooms" { "Destroy rooms by creator" }
     };
     let top = html! {
-        p.sub { "Recent CPU time counts most: the value halves every five minutes." }
+        p.sub { "Recent CPU time has the most weight: the value halves every five minutes." }
         (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "No resource usage has been recorded yet."))
     };
     let main = html! {
@@ -62,7 +62,7 @@ async fn messages(admin: Admin, mut form: Form) -> Page {
         (field("owner", "User or room", "For a room, enter the full address."))
         (field("with", "Other party or nickname", ""))
         (field("text", "Words in the message", "The text of encrypted messages cannot be searched."))
-        (field("until", "Not later than", "A time such as 2026-03-01T12:00:00Z."))
+        (field("until", "Sent no later than", "A time such as 2026-03-01T12:00:00Z."))
     };
     let main = html! {
         section.card.form aria-labelledby="heading" {

@@ -39,7 +39,9 @@ async fn domain(admin: &Admin, form: &Form) -> Result<DomainStatus, Trouble> {
         .await?
         .into_iter()
         .find(|it| it.name == form.get("name"));
-    found.ok_or_else(|| AdminError::new(ErrorCode::UnknownDomain, "there is no such domain").into())
+    found.ok_or_else(|| {
+        AdminError::new(ErrorCode::UnknownDomain, "the domain does not exist").into()
+    })
 }
 
 async fn list(admin: Admin, form: Form) -> Page {
@@ -187,7 +189,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     let page = admin.request(call::FindUsers(search)).await?;
     let users = !page.users.is_empty();
     let request = |form: &Form| match users && form.trimmed("confirm") != name {
-        true => Err(invalid("confirm", "this is not the name of the domain")),
+        true => Err(invalid("confirm", "does not match the domain name")),
         false => Ok(Request::RemoveDomain {
             name: name.clone(),
             users,

@@ -119,7 +119,7 @@ fn account(user: &UserDetails) -> Markup {
     let log_in = html! {
         @if user.directory { "Directory" }
         @else if user.keys.is_empty() { "No password" }
-        @else { "Password " span.sub { "with keys for " (user.keys.join(" and ")) } }
+        @else { "Password " span.sub { "with credentials for " (user.keys.join(" and ")) } }
     };
     let groups = html! {
         @if user.groups.is_empty() { "None" }
@@ -160,6 +160,6 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
             ACTION,
         ],
         rows,
-        "No device has a session.",
+        "The user has no sessions.",
     )
 }

@@ -49,10 +49,7 @@ pub(super) async fn log_in(
     let Ok(Form(form)) =
         Form::<LogIn>::from_request(Request::from_parts(parts, Body::from(body)), &()).await
     else {
-        return site.trouble(
-            StatusCode::BAD_REQUEST,
-            "The form needs a name and a password.",
-        );
+        return site.trouble(StatusCode::BAD_REQUEST, "Enter a name and a password.");
     };
     let name: String = form.name.chars().take(64).collect();
     let marks = cookies(&headers).filter(|(cookie, _)| cookie.starts_with(MARK));
@@ -128,14 +125,14 @@ impl Site {
         let Some(proof) = proof else {
             self.refuse(Refused::Password);
             self.throttle().refused(source, &form.name, Instant::now());
-            tracing::warn!(%from, "log-in to the web page refused: wrong name or password");
+            tracing::warn!(%from, "web login failed: wrong name or password");
             return Err((
                 StatusCode::UNAUTHORIZED,
-                "The name or the password is wrong.".to_owned(),
+                "Incorrect name or password.".to_owned(),
             ));
         };
         self.throttle().proved(source, &form.name, Instant::now());
-        tracing::info!(%from, name = form.name, "logged in to the web page");
+        tracing::info!(%from, name = form.name, "web login succeeded");
         self.0.tally.log_ins.fetch_add(1, Ordering::Relaxed);
         self.0
             .sessions

@@ -155,7 +155,7 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
         require(
             relay.kind != RelayKind::Stun || relay.login.is_none(),
             &field("login"),
-            "is for turn and turns: STUN servers do not use passwords",
+            "applies only to turn and turns: STUN servers do not use passwords",
         )?;
         match &relay.login {
             None => Ok(()),
@@ -227,7 +227,7 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
     require(
         service.wildcard.as_ref().is_none_or(is_wildcard),
         "wildcard",
-        "must be a domain with * for one inner label, such as conference.*.example.test",
+        "must be a domain with * in place of one middle label, such as conference.*.example.test",
     )
 }
 

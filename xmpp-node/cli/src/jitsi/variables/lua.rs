@@ -69,7 +69,7 @@ fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFe
             let shown = if name_length(module) == module.len() {
                 module
             } else {
-                "with such a name"
+                "with that name"
             };
             return env.refuse(
                 name,
@@ -132,9 +132,7 @@ fn option(
         }
         _ => env.refuse(
             name,
-            &format!(
-                "this server does not support {key} with that value in this variable; {REMOVE}"
-            ),
+            &format!("this server does not support this value of {key}; {REMOVE}"),
         ),
     }
 }

@@ -38,10 +38,10 @@ const MISSING: [(&str, &str); 6] = [
     ("PROSODY_RESERVATION_ENABLED", "reservations"),
     ("ENABLE_JAAS_COMPONENTS", "JaaS components"),
     ("ENABLE_AUDIO_TRANSLATION", "audio translation"),
-    ("PROSODY_ENABLE_S2S", "connections to other servers"),
+    ("PROSODY_ENABLE_S2S", "server-to-server connections"),
     (
         "PROSODY_MUC_RESOURCE_VALIDATE_ANONYMOUS_STRICT",
-        "rule that binds a guest's nickname to the guest's address",
+        "option to derive a guest's nickname from the guest's address",
     ),
 ];
 
@@ -49,7 +49,7 @@ const MISSING: [(&str, &str); 6] = [
 const REASONS: [(&str, &str); 20] = [
     (
         "LDAP_TLS_CIPHERS",
-        "the nodes offer TLS 1.2 and 1.3 with their own ciphers",
+        "the nodes use TLS 1.2 and 1.3 with a fixed set of ciphers",
     ),
     (
         "JIBRI_RECORDER_USER JIBRI_RECORDER_PASSWORD",

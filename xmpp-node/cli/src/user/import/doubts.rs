@@ -27,7 +27,7 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         && HEADINGS[0].contains(&name)
         && HEADINGS[1].contains(&password.trim().to_lowercase().as_str())
     {
-        Some("the line looks like a heading, but was imported as a user with a guessable password")
+        Some("the line looks like a header, but was imported as a user with a guessable password")
     } else if password.trim() != password {
         Some("the password includes a leading or trailing space")
     } else if quotes.into_iter().any(quoted) {
@@ -39,7 +39,7 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
             "this value marks a locked account in /etc/shadow, but was imported as a guessable password",
         )
     } else if password.starts_with("{PLAIN}") {
-        Some("{PLAIN} is a part of the password")
+        Some("the prefix {PLAIN} was imported as part of the password")
     } else if password.contains(" #") || password.contains("\t#") {
         Some("the password includes text that looks like a comment")
     } else if password.split(':').count() >= 6 {
@@ -48,7 +48,7 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         )
     } else if !name.is_ascii() && stringprep::nodeprep(name).is_ok_and(|old| old != name) {
         Some(
-            "clients that follow RFC 6122 spell this name differently, for example with ss for a sharp s, and cannot log in",
+            "older clients (RFC 6122) normalize this name differently, for example a sharp s as ss, and cannot log in",
         )
     } else {
         None

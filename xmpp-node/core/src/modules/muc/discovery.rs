@@ -147,25 +147,37 @@ pub(super) fn describe_room(
         .filter(|_| may_look_into(router, request, room));
     let subject = subject.and_then(|said| said.stanza.child_text("subject"));
     let text = |var: &str, label| Field::new(var, "text-single", label);
+    let label = |standard, earlier| super::legacy::label(router.level(), standard, earlier);
     let writers = Field::new(
         "muc#roomconfig_allowpm",
         "list-single",
-        "Who may send private messages",
+        label(
+            "Roles that May Send Private Messages",
+            "Who may send private messages",
+        ),
     );
     let form = DataForm::result(ns::MUC_INFO).with([
         text("muc#roominfo_description", "Description").value(&settings.description),
-        text("muc#roominfo_occupants", "Occupants").value(room.occupants.len()),
-        text("muc#roominfo_subject", "Subject").value(subject.unwrap_or_default()),
+        text(
+            "muc#roominfo_occupants",
+            label("Number of occupants", "Occupants"),
+        )
+        .value(room.occupants.len()),
+        text(
+            "muc#roominfo_subject",
+            label("Current Discussion Topic", "Subject"),
+        )
+        .value(subject.unwrap_or_default()),
         text("muc#roominfo_created_timestamp", "Created").value(room.created),
         super::legacy::list_field(router.level(), writers).value(settings.writers()),
         Field::boolean(
             "muc#roominfo_changesubject",
-            "All may change the subject",
+            label("Subject can be modified", "All may change the subject"),
             settings.open_subject,
         ),
         Field::boolean(
             "muc#roomconfig_allowinvites",
-            "All may invite others",
+            label("Occupants can invite others", "All may invite others"),
             settings.open_invitations,
         ),
     ]);

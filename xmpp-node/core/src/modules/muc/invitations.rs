@@ -211,14 +211,26 @@ fn request_voice(
         return Err(StanzaCondition::BadRequest);
     }
     let asked = Role::Participant.as_str();
-    let role = Field::new("muc#role", "list-single", "Role").options([(asked, "Participant")]);
+    let level = cx.level();
+    let label = |standard, earlier| super::legacy::label(level, standard, earlier);
+    let role = Field::new("muc#role", "list-single", label("Requested role", "Role"))
+        .options([(asked, "Participant")]);
     let role = super::legacy::list_field(cx.level(), role);
-    let payload = DataForm::form(ns::MUC_REQUEST, "Request to speak")
+    let payload = DataForm::form(ns::MUC_REQUEST, label("Voice request", "Request to speak"))
         .with([
             role.value(asked),
-            Field::new("muc#jid", "jid-single", "User").value(&request.from),
-            Field::new("muc#roomnick", "text-single", "Nick").value(&nick),
-            Field::boolean("muc#request_allow", "Let this occupant speak?", false),
+            Field::new("muc#jid", "jid-single", label("User ID", "User")).value(&request.from),
+            Field::new(
+                "muc#roomnick",
+                "text-single",
+                label("Room Nickname", "Nick"),
+            )
+            .value(&nick),
+            Field::boolean(
+                "muc#request_allow",
+                label("Grant voice to this person?", "Let this occupant speak?"),
+                false,
+            ),
         ])
         .xml();
     let message = RoutedStanza::made(Kind::Message, &[("from", request.room.as_str())], &payload);

@@ -12,6 +12,15 @@ pub(super) fn list_field(level: Level, field: Field) -> Field {
     }
 }
 
+/// The label from XEP-0045, or the one that was sent below level 6.
+pub(super) fn label(level: Level, standard: &'static str, earlier: &'static str) -> &'static str {
+    if level >= Level::V0_4 {
+        standard
+    } else {
+        earlier
+    }
+}
+
 /// Restores the labels that the configuration form has below level 6.
 pub(super) fn with_labels(level: Level, form: DataForm) -> DataForm {
     if level >= Level::V0_4 {
@@ -37,7 +46,9 @@ pub(super) fn with_labels(level: Level, form: DataForm) -> DataForm {
             "Roles for which Presence is Broadcasted" => "Whose presence all occupants see",
             "Anyone" => "All occupants",
             "Anyone with Voice" => "All who may speak",
-            "Participants" => "Others who may speak",
+            "Moderators Only" | "Moderator" => "Moderators",
+            "Participant" => "Others who may speak",
+            "Visitor" => "Visitors",
             _ => return None,
         })
     })

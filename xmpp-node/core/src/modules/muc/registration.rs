@@ -32,7 +32,7 @@ pub(super) fn show_registration(
             let form = DataForm::form(ns::MUC_REGISTER, "Registration").with([Field::new(
                 NICK,
                 "text-single",
-                "Nick",
+                super::legacy::label(router.level(), "Desired Nickname", "Nick"),
             )
             .required()]);
             element("instructions").text("Choose a nick that nobody else can use in this room.")

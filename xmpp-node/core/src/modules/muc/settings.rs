@@ -124,15 +124,15 @@ type Switch = (
 const WRITERS: [(&str, &str, Option<Role>); 4] = [
     ("anyone", "Anyone", Some(Role::Visitor)),
     ("participants", "Anyone with Voice", Some(Role::Participant)),
-    ("moderators", "Moderators", Some(Role::Moderator)),
+    ("moderators", "Moderators Only", Some(Role::Moderator)),
     ("none", "Nobody", None),
 ];
 
 /// The roles whose presences can be kept from others: the value in forms, and the label.
 const ROLES: [(Role, &str); 3] = [
-    (Role::Moderator, "Moderators"),
-    (Role::Participant, "Participants"),
-    (Role::Visitor, "Visitors"),
+    (Role::Moderator, "Moderator"),
+    (Role::Participant, "Participant"),
+    (Role::Visitor, "Visitor"),
 ];
 
 const SWITCHES: [Switch; 7] = [
@@ -196,7 +196,7 @@ impl RoomSettings {
                 most.value(self.most_occupants),
                 field("whois", "list-single", "Who May Discover Real JIDs?")
                     .value(self.whois())
-                    .options([("moderators", "Moderators"), ("anyone", "Anyone")]),
+                    .options([("moderators", "Moderators Only"), ("anyone", "Anyone")]),
                 field(
                     "allowpm",
                     "list-single",

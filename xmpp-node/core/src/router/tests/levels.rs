@@ -102,7 +102,7 @@ fn what_a_newer_release_wrote_is_called_that() {
         refusal(&module),
     ] {
         assert!(
-            text.contains("written by a newer release: start that one"),
+            text.contains("written by a newer release and is not supported: run that release"),
             "{text}"
         );
     }

@@ -17,7 +17,7 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
     }
     if header.foreign_prefixes {
         return Err(StreamError::new(StreamCondition::BadNamespacePrefix)
-            .with_text("prefixes of stanzas must be declared by the stanzas"));
+            .with_text("namespace prefixes used in a stanza must be declared in that stanza"));
     }
     let to = header.to.as_deref().and_then(|to| Jid::parse(to).ok());
     if to.is_none_or(|to| to.as_str() != domain) {

@@ -54,7 +54,7 @@ impl ClientStream {
             Login::Disabled => self.disabled(&user, out),
             Login::Unavailable => self.failure_with(
                 "temporary-auth-failure",
-                "the directory cannot be asked now: try again later",
+                "the user directory is unavailable: try again later",
                 out,
             ),
         }

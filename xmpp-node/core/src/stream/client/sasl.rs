@@ -107,7 +107,7 @@ impl ClientStream {
         };
         if mechanism == Offer::Anonymous {
             if self.is_somebody {
-                let text = "you have tried to log in as a user on this stream";
+                let text = "anonymous login is not allowed after a login attempt as a user on the same stream";
                 return self.failure_with("not-authorized", text, out);
             }
             // Some clients cannot answer a challenge. What they say of themselves is of no use (XEP-0175, 3).

@@ -94,7 +94,7 @@ pub(super) fn manage(
         return Ok(State::AwaitManagement { peer, generation });
     }
     Err(StreamError::new(StreamCondition::NotAuthorized)
-        .with_text("stanzas flow after <enable/> or <resume/>"))
+        .with_text("send <enable/> or <resume/> before sending stanzas"))
 }
 
 pub(super) fn refused(

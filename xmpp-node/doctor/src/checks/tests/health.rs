@@ -40,7 +40,7 @@ fn a_disk_that_hangs_is_one_finding_whoever_is_asked() {
         vec![first, second],
     ] {
         let finding = only(&facts(asked), Code::DiskHangs, "node xmpp1");
-        assert!(finding.evidence[0].contains("has not ended after 31 s"));
+        assert!(finding.evidence[0].contains("has not completed after 31 s"));
     }
     let busy = told(|status| {
         status.disk.get_or_insert_default().pending = Some(PendingWrite {

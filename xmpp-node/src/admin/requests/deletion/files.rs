@@ -45,7 +45,7 @@ impl Node {
         info!(
             owner = found.owner,
             bytes = found.bytes,
-            "an administrator has deleted a file"
+            "an administrator deleted a file"
         );
         let mut applied = self.streams.applied.index();
         let deleted =

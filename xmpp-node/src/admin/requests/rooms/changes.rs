@@ -100,7 +100,7 @@ impl Node {
                     .with_fix(format!("for a user, write {address}@{}", router.domain())));
             }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
-                return Err(invalid("owns all rooms")
+                return Err(invalid("is an owner of all rooms")
                     .with_fix("change the owners of all rooms with `xmpp room serve`"));
             }
             if changes.iter().any(|(other, _)| *other == address) {

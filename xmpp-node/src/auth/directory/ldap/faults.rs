@@ -39,7 +39,7 @@ pub(super) fn of(url: &str, field: &str, error: &LdapError) -> DirectoryFault {
                 std::io::ErrorKind::UnexpectedEof | std::io::ErrorKind::ConnectionReset
             ) =>
         {
-            said("ldap.urls", "has closed the connection", SCHEME)
+            said("ldap.urls", "closed the connection", SCHEME)
         }
         (LdapError::Io { .. }, _) => said("ldap.urls", "cannot be reached", REACH),
         (LdapError::LdapResult { result }, _) => match result.rc {
@@ -70,10 +70,6 @@ pub(super) fn of(url: &str, field: &str, error: &LdapError) -> DirectoryFault {
         (LdapError::UrlParsing { .. } | LdapError::DNSName { .. }, _) => {
             said("ldap.urls", "cannot be used", "correct the DN")
         }
-        _ => fault(
-            "ldap.urls",
-            format!("{url} has closed the connection"),
-            SCHEME,
-        ),
+        _ => fault("ldap.urls", format!("{url} closed the connection"), SCHEME),
     }
 }

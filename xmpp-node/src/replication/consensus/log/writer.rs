@@ -60,7 +60,7 @@ struct FailOnPanic<'a>(&'a Shared);
 impl Drop for FailOnPanic<'_> {
     fn drop(&mut self) {
         if thread::panicking() {
-            self.0.fail("the writer of the log panicked");
+            self.0.fail("the Raft log writer panicked");
         }
     }
 }

@@ -51,18 +51,18 @@ impl Memory {
     ) -> Option<String> {
         let ended = |at: LogPosition| {
             format!(
-                "its log held entry {}, and ends at {}",
+                "this node's log once reached entry {}, but now ends at {}",
                 at.index, self.last.index
             )
         };
         let later = |run: u64| {
             format!(
-                "its run {run} came before this one, which is run {}",
+                "this node was already started as run {run}, but its data directory is at run {}",
                 self.run
             )
         };
         if answer.twin {
-            return Some("another process runs as the same member".to_owned());
+            return Some("another process is running as the same member".to_owned());
         }
         if answer.logged == Some(LEFT_BEHIND) {
             return Some("the cluster was recovered without this node".to_owned());
@@ -80,7 +80,7 @@ impl Memory {
         }
         if process_of(known.run).is_some_and(|process| !known.is_process(process)) {
             return Some(format!(
-                "its run {} took place with another directory",
+                "run {} of this node used a different data directory",
                 known.run
             ));
         }

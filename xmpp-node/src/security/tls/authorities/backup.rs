@@ -82,7 +82,7 @@ fn check(authority: &Authority) -> Result<()> {
         X509Certificate::from_der(&certificate).context(DOMAIN_CA.certificate)?;
     ensure!(
         *certificate.public_key().subject_public_key.data == *key.der_bytes(),
-        "{} is not the key of {}",
+        "{} does not match {}",
         DOMAIN_CA.key,
         DOMAIN_CA.certificate
     );

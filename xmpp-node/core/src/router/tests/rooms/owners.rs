@@ -151,10 +151,25 @@ fn only_owners_enter_a_room_that_is_not_configured_yet() {
 fn the_form_has_the_labels_of_xep_0045_from_level_6() {
     let get = format!("<query xmlns='{}'/>", ns::MUC_OWNER);
     for (level, labels) in [
-        (Level::V0_3, ["Most occupants", "All who may speak"]),
+        (
+            Level::V0_3,
+            [
+                "Most occupants",
+                "All who may speak",
+                "Moderators",
+                "Others who may speak",
+                "Visitors",
+            ],
+        ),
         (
             Level::V0_4,
-            ["Maximum Number of Occupants", "Anyone with Voice"],
+            [
+                "Maximum Number of Occupants",
+                "Anyone with Voice",
+                "Moderators Only",
+                "Participant",
+                "Visitor",
+            ],
         ),
     ] {
         let mut place = Place::with_room(&["ann"]).at_level(level);
@@ -162,5 +177,19 @@ fn the_form_has_the_labels_of_xep_0045_from_level_6() {
         for label in labels {
             assert!(form.contains(&format!("label='{label}'")), "{form}");
         }
+    }
+}
+
+#[test]
+fn other_forms_have_the_labels_of_xep_0045_from_level_6() {
+    for (level, namespace, label) in [
+        (Level::V0_3, ns::DISCO_INFO, "All may change the subject"),
+        (Level::V0_4, ns::DISCO_INFO, "Subject can be modified"),
+        (Level::V0_3, "jabber:iq:register", "Nick"),
+        (Level::V0_4, "jabber:iq:register", "Desired Nickname"),
+    ] {
+        let mut place = Place::with_room(&["ann"]).at_level(level);
+        let form = place.answer("ann", "get", ROOM, &format!("<query xmlns='{namespace}'/>"));
+        assert!(form.contains(&format!("label='{label}'")), "{form}");
     }
 }
