@@ -81,9 +81,25 @@ spec:
                 description: Scheduled backups. Disabled by default.
                 nullable: true
                 properties:
+                  fullEveryDays:
+                    description: |-
+                      With `incremental`, the number of days between two full backups. Erased data stays in the backups for up to
+                      this many days longer than with full backups alone. Default 7.
+                    format: int32
+                    maximum: 365.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  incremental:
+                    description: |-
+                      Writes only what has changed since the previous backup. A restore then needs all files back to the last full
+                      backup. Recommended with `chat`. Default false.
+                    nullable: true
+                    type: boolean
                   keep:
-                    description: Number of backups to keep. Older backups of the same
-                      cluster are deleted. Default 14.
+                    description: |-
+                      Number of backups to keep. Older backups of the same cluster are deleted, unless a kept incremental backup
+                      needs them. Default 14.
                     format: int32
                     maximum: 1000
                     minimum: 1
@@ -3634,7 +3650,7 @@ rules:
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
   - apiGroups: ["batch"]
     resources: ["jobs"]
-    verbs: ["create", "delete", "list", "watch"]
+    verbs: ["create", "delete", "list", "patch", "watch"]
   - apiGroups: ["apps"]
     resources: ["statefulsets"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]

@@ -1,4 +1,4 @@
-# Three members with nightly backups to a dedicated volume. Create the Secret first:
+# Three members with nightly incremental backups to a dedicated volume. Create the Secret first:
 #   kubectl create secret generic backup-passphrase --from-file=secret=passphrase
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
@@ -11,6 +11,7 @@ spec:
     - name: cb2
   backup:
     schedule: "0 3 * * *"
+    incremental: true
     passphraseRef:
       name: backup-passphrase
     volume:

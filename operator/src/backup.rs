@@ -23,7 +23,7 @@ use crate::cluster::Cluster;
 use crate::crd::Named;
 use crate::keyring::Secrets;
 
-pub use self::history::{Told, conclude};
+pub use self::history::{Told, conclude, unstarted};
 
 /// The objects that make and restore backups.
 #[derive(Clone, Debug, Default)]

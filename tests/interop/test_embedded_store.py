@@ -85,7 +85,7 @@ async def archive(stream: Stream, has_asked: bool = False) -> list[str]:
             if (result := answer.find(f"{{{MAM}}}result")) is not None:
                 bodies.append(result.findtext(".//{jabber:client}body"))
                 after = f"<after>{result.get('id')}</after>"
-        assert answer.get("type") == "result"
+        assert answer.get("type") == "result", [it.tag for it in answer.iter()]
         if answer.find(f"{{{MAM}}}fin").get("complete") == "true":
             return bodies
 

@@ -5,9 +5,11 @@ store, which compares signatures, but takes minutes to build: `go install github
 """
 
 import base64
+import gzip
 import hashlib
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
@@ -17,7 +19,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qs, quote, unquote, urlsplit
@@ -34,10 +36,14 @@ class Mock(BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     objects: dict
+    #: Uploads in parts. As in S3, they become objects only when they are completed.
+    uploads: dict
     #: Method, URL and headers of each request.
     asked: list
     #: The answers to the next requests that write, before the store works again.
     refusals: list
+    #: The bytes of an object after which the connection breaks.
+    longest = 1 << 40
     space = "http://s3.amazonaws.com/doc/2006-03-01/"
 
     def log_message(self, *_: object) -> None:
@@ -65,15 +71,21 @@ class Mock(BaseHTTPRequestHandler):
         checksum = base64.b64encode(hashlib.sha256(body).digest()).decode()
         if self.refusals:
             self.say(*self.refusals.pop())
+        elif self.headers["If-None-Match"] and self.key() in self.objects:
+            self.say(412, b"<Error><Code>PreconditionFailed</Code></Error>")
         elif (key := self.key()) is not None:
-            body = self.objects.get(key, b"") + body if "partNumber" in self.path else body
             good = checksum == self.headers["x-amz-checksum-sha256"]
-            self.objects |= {key: body} if good else {}
+            if good and "partNumber" in self.path:
+                self.uploads[key] = self.uploads.get(key, b"") + body
+            elif good:
+                self.objects[key] = body
             self.say(200 if good else 400)
 
     def do_POST(self) -> None:
         """Begins and ends an upload in parts, and is the service that takes a web identity."""
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if "uploadId" in self.path:
+            self.objects[self.key()] = self.uploads.pop(self.key())
         keys = "<AccessKeyId>lent</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
         lent = f"<Credentials>{keys}<Expiration>2999-01-01T00:00:00Z</Expiration></Credentials>"
         said = f"<UploadId>1</UploadId><ETag>tag</ETag><AssumeRoleWithWebIdentityResult>{lent}</AssumeRoleWithWebIdentityResult>"
@@ -84,9 +96,22 @@ class Mock(BaseHTTPRequestHandler):
             self.objects.pop(key, None)
             self.say(204)
 
+    def send_object(self, key: str) -> None:
+        if (whole := self.objects.get(key)) is None:
+            return self.say(404, b"<Error><Code>NoSuchKey</Code></Error>")
+        first = int(self.headers.get("Range", "bytes=0-").removeprefix("bytes=").partition("-")[0])
+        self.send_response(206 if self.headers["Range"] else 200)
+        self.send_header("Content-Range", f"bytes {first}-{len(whole) - 1}/{len(whole)}")
+        self.send_header("Content-Length", str(len(whole) - first))
+        self.end_headers()
+        self.close_connection = len(whole) - first > self.longest
+        # A reader of the label hangs up early.
+        with suppress(ConnectionError):
+            self.wfile.write(whole[first : first + self.longest])
+
     def do_GET(self) -> None:
         if key := self.key():
-            self.say(200, self.objects[key])
+            self.send_object(key)
         elif key is not None:
             asked = {name: value[0] for name, value in parse_qs(urlsplit(self.path).query).items()}
             last, prefix = asked.get("continuation-token", ""), asked.get("prefix", "")
@@ -99,7 +124,8 @@ class Mock(BaseHTTPRequestHandler):
 
 @contextmanager
 def mock(_: Path, tls: ssl.SSLContext | None = None, **state: object) -> Iterator[str]:
-    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), {"objects": {}, "asked": [], "refusals": []} | state))
+    empty = {"objects": {}, "uploads": {}, "asked": [], "refusals": []}
+    server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), empty | state))
     if tls:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, args=[0.02]).start()
@@ -163,8 +189,6 @@ def seal(cluster: Cluster, tmp_path: Path) -> str:
 def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster: Cluster, store: str, seal: str, tmp_path: Path) -> None:
     place, made = f"s3://{BUCKET}/xmpp/demo", []
     for _ in range(3):
-        # Their names differ by the second.
-        wait_until(lambda: not made or xmpp(cluster, "status", store)[1]["now"][:19] > made[-1]["made"][:19], "a second passes")
         code, said = xmpp(cluster, f"backup --recipient {seal} --keep 2 {place}", store)
         assert code == 0, said
         made.append(said)
@@ -204,6 +228,14 @@ def test_a_busy_store_is_asked_again_and_a_refusal_is_quoted(cluster: Cluster, s
         assert code == 1 and "QuotaExceeded: the plan is used up" in said["message"], said
 
 
+def test_a_name_that_another_backup_has_just_taken_is_not_overwritten(cluster: Cluster, seal: str, tmp_path: Path) -> None:
+    asked = []
+    with mock(tmp_path, asked=asked, refusals=[(412, b"<Error><Code>PreconditionFailed</Code></Error>")]) as store:
+        code, said = xmpp(cluster, f"backup --recipient {seal} s3://{BUCKET}/xmpp", store)
+    taken, free = [url for method, url, headers in asked if method == "PUT" and headers["If-None-Match"] == "*"]
+    assert code == 0 and taken < free and said["place"].endswith(free), said
+
+
 def test_a_proxy_is_asked_for_the_host_of_the_bucket(cluster: Cluster, seal: str, tmp_path: Path) -> None:
     asked = []
     with mock(tmp_path, asked=asked) as proxy:
@@ -231,12 +263,13 @@ def test_a_web_identity_is_exchanged_for_keys(cluster: Cluster, seal: str, tmp_p
 async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, seal: str, tmp_path: Path) -> None:
     need("age")
     async with harness.node() as node:
-        sender = await Stream.component(node, node.bridge("cb"))
-        for name in ("ann", "bob", "cat"):
+        sender, bodies = await Stream.component(node, node.bridge("cb")), []
+        for name in ("ann", "bob", "cat", "dan"):
             to = node.user(name, "correct horse")
             for _ in range(120):
-                sender.send(f"<message from='cb.{node.domain}' to='{to}' type='chat'><body>{'x' * 50_000}</body></message>")
-        assert await sender.fence(f"cb.{node.domain}", node.domain) == [], "all of them wait"
+                bodies.append(base64.b64encode(os.urandom(37_500)))
+                sender.send(f"<message from='cb.{node.domain}' to='{to}' type='chat'><body>{bodies[-1].decode()}</body></message>")
+            assert await sender.fence(f"cb.{node.domain}", node.domain) == [], "all of them wait"
         objects, asked = {}, []
         with mock(tmp_path, objects=objects, asked=asked) as store:
             code, said = xmpp(node, f"backup --recipient {seal} s3://{BUCKET}/xmpp", store)
@@ -245,4 +278,4 @@ async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, s
     (backup,) = objects.values()
     command = ["age", "--decrypt", "--identity", tmp_path / "key"]
     opened = subprocess.run(command, input=backup.split(b"\n", 2)[2], capture_output=True, check=True, timeout=CEILING).stdout
-    assert opened.count(b"x" * 50_000) == 360
+    assert set(re.findall(rb"<body>(.*?)</body>", gzip.decompress(opened))) == set(bodies)

@@ -49,8 +49,8 @@ pub trait Control: Send + Sync + 'static {
     /// Fulfils a request, also if its caller has given up meanwhile.
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, AdminError>>;
 
-    /// Makes a backup of the cluster.
-    fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>>;
+    /// Makes a backup of the cluster. With `after`, it can be continued, and continues after that position if it can.
+    fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>>;
 
     /// Makes a new cluster of an empty node, with a backup. The cluster gets this `id`, or one that the node chooses.
     fn restore(

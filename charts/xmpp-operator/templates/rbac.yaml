@@ -38,7 +38,7 @@ rules:
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
   - apiGroups: ["batch"]
     resources: ["jobs"]
-    verbs: ["create", "delete", "list", "watch"]
+    verbs: ["create", "delete", "list", "patch", "watch"]
   - apiGroups: ["apps"]
     resources: ["statefulsets"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]

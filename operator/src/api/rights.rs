@@ -23,7 +23,11 @@ pub const RIGHTS: &[Right] = &[
     ("", "pods", &["delete", "get", "list", "patch", "watch"]),
     ("", "persistentvolumeclaims", OWNED),
     ("batch", "cronjobs", OWNED),
-    ("batch", "jobs", &["create", "delete", "list", "watch"]),
+    (
+        "batch",
+        "jobs",
+        &["create", "delete", "list", "patch", "watch"],
+    ),
     ("apps", "statefulsets", OWNED),
     ("apps", "daemonsets", INTEGRATION),
     ("policy", "poddisruptionbudgets", OWNED),

@@ -28,7 +28,6 @@ spec:
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
     spec:
-      activeDeadlineSeconds: 3600
       backoffLimit: 3
       template:
         metadata:
@@ -67,6 +66,8 @@ spec:
               value: /tmp
             - name: XMPP_BACKUP_REPORT
               value: /dev/termination-log
+            - name: XMPP_BACKUP_PROGRESS
+              value: "true"
             - name: AWS_ACCESS_KEY_ID
               valueFrom:
                 secretKeyRef:
@@ -156,7 +157,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-d08263ba
+  name: xmpp-restore-4102c785
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -165,7 +166,6 @@ metadata:
     name: xmpp
     uid: 11111111-2222-3333-4444-555555555555
 spec:
-  activeDeadlineSeconds: 3600
   backoffLimit: 3
   template:
     metadata:
@@ -200,6 +200,12 @@ spec:
           value: /tmp
         - name: XMPP_BACKUP_REPORT
           value: /dev/termination-log
+        - name: XMPP_BACKUP_PROGRESS
+          value: "true"
+        - name: XMPP_RESTORE_POSTGRESQL_URL_FILE
+          value: /etc/xmpp/database/file
+        - name: XMPP_RESTORE_POSTGRESQL_CA_FILE
+          value: /etc/xmpp/database-ca/file
         image: registry.example.test/xmpp-node:0.2.0
         imagePullPolicy: Always
         name: xmpp
@@ -227,6 +233,12 @@ spec:
           readOnly: true
         - mountPath: /etc/xmpp/seal
           name: seal
+          readOnly: true
+        - mountPath: /etc/xmpp/database
+          name: database
+          readOnly: true
+        - mountPath: /etc/xmpp/database-ca
+          name: database-ca
           readOnly: true
       enableServiceLinks: false
       imagePullSecrets:
@@ -264,6 +276,20 @@ spec:
           - key: backup.key
             path: file
           secretName: backup-key
+      - name: database
+        secret:
+          defaultMode: 288
+          items:
+          - key: uri
+            path: file
+          secretName: chat-db-app
+      - name: database-ca
+        secret:
+          defaultMode: 288
+          items:
+          - key: ca.crt
+            path: file
+          secretName: chat-db-ca
   ttlSecondsAfterFinished: 300
 ---
 apiVersion: batch/v1
@@ -295,7 +321,6 @@ spec:
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
     spec:
-      activeDeadlineSeconds: 3600
       backoffLimit: 3
       template:
         metadata:
@@ -330,6 +355,10 @@ spec:
               value: /tmp
             - name: XMPP_BACKUP_REPORT
               value: /dev/termination-log
+            - name: XMPP_BACKUP_PROGRESS
+              value: "true"
+            - name: XMPP_BACKUP_INCREMENTAL
+              value: "true"
             - name: XMPP_BACKUP_CA_CERTIFICATE
               value: /etc/xmpp/public-ca/ca.crt
             - name: XMPP_BACKUP_CA_KEY
@@ -430,7 +459,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-c2beec04
+  name: xmpp-restore-44d244d3
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -439,7 +468,6 @@ metadata:
     name: xmpp
     uid: 11111111-2222-3333-4444-555555555555
 spec:
-  activeDeadlineSeconds: 3600
   backoffLimit: 3
   template:
     metadata:
@@ -474,6 +502,8 @@ spec:
           value: /tmp
         - name: XMPP_BACKUP_REPORT
           value: /dev/termination-log
+        - name: XMPP_BACKUP_PROGRESS
+          value: "true"
         image: xmpp-node:0.2.0
         imagePullPolicy: IfNotPresent
         name: xmpp

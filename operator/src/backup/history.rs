@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::objects::BACKUP;
 use super::{BackupJobs, missing};
@@ -16,6 +16,10 @@ use crate::pod_diagnosis;
 
 /// Longest output of a command that is passed on, in characters.
 const LONGEST: usize = 800;
+/// How long a Job may be without a running pod.
+const START_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
+/// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.
+const NOT_STARTED: &str = "xmppcluster.dev/not-started";
 
 /// A condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +107,51 @@ pub fn conclude(
     Some((status, condition))
 }
 
+/// *Pure.* The patch that makes a Job fail if it has had no running pod for [`START_TIMEOUT`]. It would block all later backups.
+#[must_use]
+pub fn unstarted(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Value> {
+    if end(job).is_some()
+        || job.0["spec"]["activeDeadlineSeconds"].is_number()
+        || job.0["spec"]["suspend"] == true
+    {
+        return None;
+    }
+    let mut since: Timestamp = job.0["status"]["startTime"].as_str()?.parse().ok()?;
+    if let Some(pod) = newest(job, pods) {
+        since = pod.metadata.creation_timestamp.as_ref()?.0;
+        let status = pod.status.as_ref()?;
+        let ended = || {
+            status
+                .container_statuses
+                .as_ref()?
+                .first()?
+                .state
+                .as_ref()?
+                .terminated
+                .as_ref()?
+                .finished_at
+                .as_ref()
+        };
+        match status.phase.as_deref()? {
+            "Pending" => {}
+            // The next attempt begins within minutes, unless no pod can be created.
+            "Failed" => since = ended()?.0,
+            _ => return None,
+        }
+    } else if job.0["status"]["active"].is_number() || job.0["status"]["failed"].is_number() {
+        // A pod may have run until a moment ago.
+        return None;
+    }
+    let cause = trouble(job, pods, now)
+        .unwrap_or_else(|| format!("`kubectl describe job {}` shows why", job.name()));
+    (now.duration_since(since) >= START_TIMEOUT).then(|| {
+        json!({
+            "metadata": { "annotations": { NOT_STARTED: format!("its pod did not start within an hour: {cause}") } },
+            "spec": { "activeDeadlineSeconds": 1 },
+        })
+    })
+}
+
 /// Whether a Job is for this.
 pub(super) fn is(job: &Object, component: &str) -> bool {
     job.0["metadata"]["labels"]["app.kubernetes.io/component"] == component
@@ -128,19 +177,23 @@ pub(super) fn end(job: &Object) -> Option<End> {
 
 /// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that pod, or what Kubernetes says.
 pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
-    let trouble = || {
-        let trouble = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
-        Some(format!("{}: {}", trouble.reason, trouble.message))
-    };
+    if let Some(cause) = job.0["metadata"]["annotations"][NOT_STARTED].as_str() {
+        return cause.to_owned();
+    }
     let kubernetes = || {
         let conditions = job.0["status"]["conditions"].as_array()?;
         let failed = conditions.iter().find(|one| one["type"] == "Failed")?;
         Some(failed["message"].as_str()?.to_owned())
     };
     said(job, pods)
-        .or_else(trouble)
+        .or_else(|| trouble(job, pods, now))
         .or_else(kubernetes)
         .unwrap_or_else(|| "its pod has not reported an error yet".to_owned())
+}
+
+fn trouble(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
+    let trouble = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
+    Some(format!("{}: {}", trouble.reason, trouble.message))
 }
 
 /// The termination message of the newest pod of a Job, in one line: the error of its command, or its report about the backup.
@@ -148,9 +201,15 @@ pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
     let status = newest(job, pods)?.status.as_ref()?;
     let container = status.container_statuses.as_ref()?.first()?;
     let ended = container.state.as_ref()?.terminated.as_ref()?;
-    // `Error: ..`, and in the next line `Fix: ..`.
+    // Progress, then `Error: ..`, and in the next line `Fix: ..`.
     let lines: Vec<&str> = ended.message.as_deref()?.lines().map(str::trim).collect();
-    let text = lines.join(" ").trim().chars().take(LONGEST).collect();
+    let error = lines.iter().rposition(|it| it.starts_with("Error: "));
+    let text = lines[error.unwrap_or(0)..]
+        .join(" ")
+        .trim()
+        .chars()
+        .take(LONGEST)
+        .collect();
     Some(text).filter(|text: &String| !text.is_empty())
 }
 

@@ -1,13 +1,16 @@
 //! Builds the CronJob that makes backups, the Job that restores one, and the claim of a volume for them. Pure.
 //!
-//! A pod never runs for more than [`LONGEST_SECONDS`], so one that cannot start is reported and does not keep the next one from running.
+//! A Job has no deadline, since its time grows with the data. The command ends by itself when it makes no progress, and
+//! [`super::unstarted`] ends a Job whose pod cannot start.
+//!
+//! What older releases do not know is passed in variables: they ignore those, and would refuse options.
 
 use serde_json::{Value, json};
 
 use crate::api::hash;
 use crate::build::{container_security, pod_security};
 use crate::cluster::Cluster;
-use crate::crd::{BackupSpec, Named, PullPolicy, RestoreSpec, S3Spec};
+use crate::crd::{BackupSpec, Named, PostgresqlSpec, PullPolicy, RestoreSpec, S3Spec};
 use crate::names::{ADMIN_PORT, NOT_PRUNED};
 
 /// Component in the labels of Jobs that make backups.
@@ -15,8 +18,6 @@ pub const BACKUP: &str = "backup";
 /// Component in the labels of Jobs that restore a backup.
 pub const RESTORE: &str = "restore";
 
-/// Longest time for a backup with all its attempts.
-const LONGEST_SECONDS: i64 = 3600;
 /// Further attempts after a failed one. Kubernetes waits 10 s before the first of them, and then twice as long each time.
 const RETRIES: i32 = 3;
 /// Time after which a Job that restores is removed. If it failed, the operator then makes another one.
@@ -35,6 +36,8 @@ const CERTIFICATE_DIR: &str = "/etc/xmpp/certificate";
 const AUTHORITY_DIR: &str = "/etc/xmpp/public-ca";
 const SEAL_DIR: &str = "/etc/xmpp/seal";
 const CA_DIR: &str = "/etc/xmpp/store-ca";
+const DATABASE_DIR: &str = "/etc/xmpp/database";
+const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
 const BACKUPS_DIR: &str = "/backups";
 
 /// *Pure.* The CronJob, if the spec asks for backups.
@@ -46,6 +49,12 @@ pub fn schedule(cluster: &Cluster) -> Option<Value> {
     pod.words(["backup"]);
     pod.place(backup.s3.as_ref(), backup_claim(cluster, backup), None);
     pod.words(["--keep", &backup.keep.unwrap_or(14).to_string()]);
+    if backup.incremental == Some(true) {
+        pod.variable("XMPP_BACKUP_INCREMENTAL", "true");
+    }
+    if let Some(days) = backup.full_every_days {
+        pod.variable("XMPP_BACKUP_FULL_EVERY", &days.to_string());
+    }
     for recipient in &backup.recipients {
         pod.words(["--recipient", recipient]);
     }
@@ -71,7 +80,6 @@ pub fn schedule(cluster: &Cluster) -> Option<Value> {
                 "metadata": { "labels": labels },
                 "spec": {
                     "backoffLimit": RETRIES,
-                    "activeDeadlineSeconds": LONGEST_SECONDS,
                     "template": pod.template(BACKUP),
                 },
             },
@@ -101,6 +109,14 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> Value {
     if let Some(given) = &restore.passphrase_ref {
         pod.seal("--passphrase-file", Named::secret("", given));
     }
+    if let Some((url, ca)) = cluster.spec.postgresql().map(PostgresqlSpec::named) {
+        let file = pod.file("database", url, DATABASE_DIR);
+        pod.variable("XMPP_RESTORE_POSTGRESQL_URL_FILE", &file);
+        if let Some(ca) = ca {
+            let file = pod.file("database-ca", ca, DATABASE_CA_DIR);
+            pod.variable("XMPP_RESTORE_POSTGRESQL_CA_FILE", &file);
+        }
+    }
     let template = pod.template(RESTORE);
     let name = format!("{}-{}", names.restore(), &hash(&template)[..8]);
     let mut meta = cluster.owned_meta(&name);
@@ -111,7 +127,6 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> Value {
         "metadata": meta,
         "spec": {
             "backoffLimit": RETRIES,
-            "activeDeadlineSeconds": LONGEST_SECONDS,
             "ttlSecondsAfterFinished": FORGET_SECONDS,
             "template": template,
         },
@@ -169,10 +184,11 @@ impl<'a> Pod<'a> {
             cluster,
             arguments: Vec::new(),
             env: vec![
-                // A backup passes through it on its way to or from a bucket.
+                // A backup passes through it on its way to a bucket, and the state of a chain at a restore.
                 json!({ "name": "TMPDIR", "value": "/tmp" }),
                 // The conditions show which backup the command wrote or read, and its warnings.
                 json!({ "name": "XMPP_BACKUP_REPORT", "value": "/dev/termination-log" }),
+                json!({ "name": "XMPP_BACKUP_PROGRESS", "value": "true" }),
             ],
             volumes: vec![json!({ "name": "tmp", "emptyDir": {} })],
             mounts: vec![json!({ "name": "tmp", "mountPath": "/tmp" })],
@@ -197,6 +213,10 @@ impl<'a> Pod<'a> {
         self.arguments.extend(words.map(str::to_owned));
     }
 
+    fn variable(&mut self, name: &str, value: &str) {
+        self.env.push(json!({ "name": name, "value": value }));
+    }
+
     /// Mounts a volume that is only read.
     fn mount(&mut self, name: &str, mut volume: Value, path: &str) {
         volume["name"] = name.into();
@@ -218,7 +238,7 @@ impl<'a> Pod<'a> {
         format!("{dir}/file")
     }
 
-    /// Puts the CA that bridges and clients trust into the backup. Older releases ignore the variables, and would refuse options.
+    /// Puts the CA that bridges and clients trust into the backup.
     fn authority(&mut self) {
         let secret = json!({ "secret": {
             "secretName": self.cluster.names.public_ca(),
@@ -229,8 +249,7 @@ impl<'a> Pod<'a> {
             ("XMPP_BACKUP_CA_CERTIFICATE", "ca.crt"),
             ("XMPP_BACKUP_CA_KEY", "ca.key"),
         ] {
-            let path = format!("{AUTHORITY_DIR}/{file}");
-            self.env.push(json!({ "name": name, "value": path }));
+            self.variable(name, &format!("{AUTHORITY_DIR}/{file}"));
         }
     }
 
@@ -276,21 +295,13 @@ impl<'a> Pod<'a> {
             self.env.push(secret("AWS_SESSION_TOKEN", true));
         }
         if let Some(ca) = &s3.ca {
-            let (kind, name, key) = ca.place();
-            let named = Named {
-                field: "",
-                kind,
-                name,
-                key,
-            };
-            let file = self.file("store-ca", named, CA_DIR);
-            self.env
-                .push(json!({ "name": "AWS_CA_BUNDLE", "value": file }));
+            let file = self.file("store-ca", Named::ca("", ca), CA_DIR);
+            self.variable("AWS_CA_BUNDLE", &file);
         }
         for (name, value) in &s3.env {
             // The API server refuses a name that occurs twice.
             self.env.retain(|known| known["name"] != **name);
-            self.env.push(json!({ "name": name, "value": value }));
+            self.variable(name, value);
         }
         if let Some(endpoint) = &s3.endpoint {
             self.words(["--endpoint", endpoint]);

@@ -10,6 +10,7 @@ use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
 use super::{BackupJobs, Told, missing};
 use crate::cluster::Cluster;
+use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
 use crate::model::{Record, Restoring};
 
@@ -33,7 +34,13 @@ pub fn progress(
     let Record::New(id) = record else {
         return None;
     };
-    if let Some((_, message)) = missing(restore.named(), secrets) {
+    let database = cluster
+        .spec
+        .postgresql()
+        .map(PostgresqlSpec::named)
+        .into_iter();
+    let database = database.flat_map(|(url, ca)| std::iter::once(url).chain(ca));
+    if let Some((_, message)) = missing(restore.named().chain(database), secrets) {
         return Some(Restoring::Failed(message));
     }
     let wanted = objects::restore(cluster, restore, id);

@@ -1,5 +1,7 @@
 //! Backups in each state of their Jobs, a restoration from begin to end, and a recovery with and without consent.
 
+mod jobs;
+
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -129,7 +131,7 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
     let good = job("a", BACKUP, Some(("Complete", "2026-12-20T03:00:09Z")));
     let bad = job("b", BACKUP, Some(("Failed", "2026-12-21T03:04:00Z")));
     let other = job("r", RESTORE, Some(("Failed", "2026-12-21T09:00:00Z")));
-    let said = "Error: https://s3.example.test: there is no bucket b\nFix: create it\n";
+    let said = "writing the backup: 1.0 MiB (1 s)\nError: https://s3.example.test: there is no bucket b\nFix: create it\n";
     let table: [(&[&Object], Option<bool>, &str, &str); 4] = [
         (&[&other], None, "NotYet", "no backup yet"),
         (
@@ -148,7 +150,7 @@ fn the_last_backup_is_reported_with_the_words_of_its_failure() {
             &[&bad],
             Some(false),
             "BackupFailed",
-            "there is no backup yet",
+            "failed: Error: https://s3.example.test: there is no bucket b Fix: create it; there is no backup yet",
         ),
     ];
     for (jobs, holds, reason, message) in table {

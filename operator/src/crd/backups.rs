@@ -6,7 +6,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CaRef, SecretKeyRef, SecretRef, XmppClusterSpec};
+use super::{CaRef, PostgresqlSpec, SecretKeyRef, SecretRef, XmppClusterSpec};
 
 /// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always encrypted, either
 /// with the public keys in `recipients` or with a passphrase.
@@ -30,10 +30,20 @@ pub struct BackupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
-    /// Number of backups to keep. Older backups of the same cluster are deleted. Default 14.
+    /// Number of backups to keep. Older backups of the same cluster are deleted, unless a kept incremental backup
+    /// needs them. Default 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000))]
     pub keep: Option<i32>,
+    /// Writes only what has changed since the previous backup. A restore then needs all files back to the last full
+    /// backup. Recommended with `chat`. Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incremental: Option<bool>,
+    /// With `incremental`, the number of days between two full backups. Erased data stays in the backups for up to
+    /// this many days longer than with full backups alone. Default 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 365))]
+    pub full_every_days: Option<i32>,
     /// Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup requires one of
     /// the matching private keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -191,6 +201,18 @@ impl XmppClusterSpec {
 }
 
 impl<'a> Named<'a> {
+    /// The key that a [`CaRef`] names.
+    #[must_use]
+    pub fn ca(field: &'static str, given: &'a CaRef) -> Self {
+        let (kind, name, key) = given.place();
+        Self {
+            field,
+            kind,
+            name,
+            key,
+        }
+    }
+
     /// The key that a [`SecretKeyRef`] names.
     #[must_use]
     pub fn secret(field: &'static str, given: &'a SecretKeyRef) -> Self {
@@ -233,6 +255,25 @@ impl RestoreSpec {
     }
 }
 
+impl PostgresqlSpec {
+    /// The connection URL, and the CA if there is one.
+    #[must_use]
+    pub fn named(&self) -> (Named<'_>, Option<Named<'_>>) {
+        let url = Named {
+            field: "chat.postgresql.secretName",
+            kind: "Secret",
+            name: &self.secret_name,
+            key: self.key.as_deref().unwrap_or("uri"),
+        };
+        (
+            url,
+            self.ca
+                .as_ref()
+                .map(|it| Named::ca("chat.postgresql.ca", it)),
+        )
+    }
+}
+
 impl S3Spec {
     /// The keys that a Secret with credentials must have.
     pub const CREDENTIALS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
@@ -248,15 +289,7 @@ impl S3Spec {
             name: &self.credentials_ref.name,
             key,
         });
-        let ca = self.ca.iter().map(move |given| {
-            let (kind, name, key) = given.place();
-            Named {
-                field: ca,
-                kind,
-                name,
-                key,
-            }
-        });
+        let ca = self.ca.iter().map(move |given| Named::ca(ca, given));
         let is_named = !self.credentials_ref.is_absent();
         secret.into_iter().filter(move |_| is_named).chain(ca)
     }

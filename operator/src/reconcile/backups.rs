@@ -1,10 +1,10 @@
-//! The step *reconcile*, for backups: the CronJob that makes them, the claim for them, and Jobs that are no longer needed.
+//! The step *reconcile*, for backups: the CronJob that makes them, the claim for them, and Jobs that are no longer needed or cannot start.
 //!
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the reconciliation.
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::ApiError;
-use crate::backup::{conclude, objects, restoring};
+use crate::backup::{conclude, objects, restoring, unstarted};
 use crate::crd::status::BackupStatus;
 use crate::model::Plan;
 use crate::report::BackupFindings;
@@ -25,6 +25,16 @@ impl Reconciler {
                 .delete("Job", namespace, job.name(), job.uid())
                 .await?;
         }
+        let mut refused = None;
+        for job in &found.jobs {
+            if let Some(patch) = unstarted(job, &found.pods, ctx.now) {
+                let patched = self
+                    .access
+                    .patch(("Job", namespace, job.name()), job.uid(), patch)
+                    .await;
+                refused = refused.or(refusal(patched)?);
+            }
+        }
         let Some(schedule) = objects::schedule(cluster) else {
             if let Some(old) = &found.schedule {
                 self.access
@@ -34,9 +44,8 @@ impl Reconciler {
             return Ok(None);
         };
         let claim = objects::claim(cluster).filter(|_| found.claim.is_none());
-        let mut refused = None;
         if let Some(claim) = claim {
-            refused = refusal(self.access.create(&claim).await)?;
+            refused = refused.or(refusal(self.access.create(&claim).await)?);
         }
         let applied = self.access.apply(&schedule, found.schedule.as_ref()).await;
         Ok(refused.or(refusal(applied.map(drop))?))

@@ -110,6 +110,7 @@ fn backup(population: Population) -> Result<Bytes> {
         store: None,
         sealing_key: Secret::new(hex(key.expose())),
         domain_ca: None,
+        increment: None,
     };
     let mut backup = serde_json::to_vec(&contents)?;
     backup.push(b'\n');

@@ -59,10 +59,14 @@ fn document() -> Result<Value> {
         operation("get_status", "The same as `status`.", None, status);
     let bytes = json!({ "application/octet-stream": {} });
     let backup = "Makes a backup. It is not encrypted, and has all secrets of the cluster.";
-    paths.insert(
-        "/v1/backup".to_owned(),
-        json!({ "post": operation("backup", backup, None, bytes.clone()) }),
-    );
+    let mut backup = operation("backup", backup, None, bytes.clone());
+    backup["parameters"] = json!([{
+        "name": "after",
+        "in": "query",
+        "description": "Requests an incremental backup: the position of the previous backup, or empty for the first one.",
+        "schema": { "type": "string" },
+    }]);
+    paths.insert("/v1/backup".to_owned(), json!({ "post": backup }));
     let mut restore = operation(
         "restore",
         "Makes this empty node a new cluster with the content of a backup.",

@@ -46,6 +46,31 @@ pub struct Contents {
     /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0 ignore this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain_ca: Option<DomainCa>,
+    /// The answer to a request for an incremental backup. It is absent below level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub increment: Option<Increment>,
+}
+
+/// How a backup relates to the previous one and to the next one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Increment {
+    /// The value of the parameter `after` for the next backup. It is opaque, and contains no secret.
+    pub position: String,
+    /// Whether the backup omits the rows up to the requested position.
+    pub continues: bool,
+    /// Why the backup has all rows although a position was requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// An optional line before the backup in a restore request. It selects PostgreSQL for the rows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoreDatabase {
+    /// The connection URL of an empty database.
+    pub postgresql: Secret,
+    /// The CA of the database server in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
 }
 
 /// The CA that `xmpp init` created for clients and bridges.
@@ -60,7 +85,7 @@ pub struct DomainCa {
 /// The store included in a backup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreContents {
-    /// The source database. A restored cluster always starts with SQLite.
+    /// The source database. A restore never uses it.
     pub backend: StoreBackend,
     /// Size of the source database in bytes.
     pub bytes: u64,
@@ -68,3 +93,6 @@ pub struct StoreContents {
 
 /// Maximum length of the first line, in bytes.
 pub const MAX_LINE_BYTES: usize = 16 * 1024;
+
+/// Maximum length of the line with a [`RestoreDatabase`], in bytes.
+pub const MAX_DATABASE_LINE_BYTES: usize = 2 << 20;

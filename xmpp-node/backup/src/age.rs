@@ -152,6 +152,7 @@ impl<R> std::fmt::Debug for Opener<R> {
 impl<R: BufRead> Read for Opener<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         self.0.read(into).map_err(|error| match error.kind() {
+            _ if error.get_ref().is_some_and(|it| it.is::<Fault>()) => error,
             io::ErrorKind::UnexpectedEof => io::Error::new(io::ErrorKind::InvalidData, Fault::Cut),
             io::ErrorKind::InvalidData => {
                 io::Error::new(io::ErrorKind::InvalidData, Fault::Damaged)

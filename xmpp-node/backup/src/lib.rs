@@ -1,8 +1,12 @@
 //! The file of a backup.
 //!
 //! ```text
-//! "xmpp-backup 1\n" | label: one line of JSON | a file in the format of age
+//! "xmpp-backup 1\n" | label: one line of JSON | age(content)
+//! "xmpp-backup 2\n" | label                   | age(gzip(content))
+//! "xmpp-backup 2\n" | label with a link       | age(gzip(link, content with the state in chunks)) | index of the chunks
 //! ```
+//! Version 2 is written from level 6 on. The last form is part of a [`chain`].
+//!
 //! The label says what a person needs to choose a backup ([`Label`]). Everything else is sealed, since a backup contains
 //! the secrets of all bridges and the key that opens them. Inside is what a node writes and reads: the
 //! [`Contents`](xmpp_node_api::backup::Contents), which repeat the label, and the state of the cluster.
@@ -12,15 +16,32 @@
 //! cannot read them.
 
 pub mod age;
+pub mod chain;
+mod chunks;
+mod reader;
+mod writer;
 
 use std::io::{self, BufRead, Read, Write};
 
+use serde::{Deserialize, Serialize};
 use xmpp_node_api::backup::{Label, MAX_LINE_BYTES};
+
+use self::chain::{Chained, Link, Sums};
+pub use self::reader::{Locked, Opened, Replay};
+pub use self::writer::{Amend, Writer, Written};
 
 /// The first word of the file.
 const MAGIC: &str = "xmpp-backup";
-/// Version of the layout above.
-const VERSION: u32 = 1;
+/// The newest version of the layout above.
+const VERSION: u32 = 2;
+/// The first level whose backups have [`VERSION`]. Releases that support only lower levels cannot read that version.
+const COMPRESSED_SINCE: u16 = 6;
+/// The last field of a label with a link. The checksums cover what precedes it.
+const SUMS: &[u8] = b",\"sums\":";
+/// The space for the checksums and the end of the label, which are written last.
+const SUMS_BYTES: usize = 256;
+/// Bytes that are buffered between two layers.
+const PIECE_BYTES: usize = 64 * 1024;
 /// The longest first line that is read.
 const MAX_FIRST_BYTES: u64 = 64;
 
@@ -50,42 +71,109 @@ pub enum Fault {
     Io(#[from] io::Error),
 }
 
-/// Writes the part that is in clear.
-///
-/// # Errors
-/// Any error of `out`.
-pub fn write_label(out: &mut dyn Write, label: &Label) -> io::Result<()> {
-    writeln!(out, "{MAGIC} {VERSION}")?;
-    writeln!(out, "{}", serde_json::to_string(label)?)
+impl From<Fault> for io::Error {
+    fn from(fault: Fault) -> Self {
+        match fault {
+            Fault::Io(error) => error,
+            fault => Self::new(io::ErrorKind::InvalidData, fault),
+        }
+    }
 }
 
-/// Reads the part that is in clear. The sealed part follows in `input`.
-///
-/// # Errors
-/// Every variant of [`Fault`] but [`Fault::Closed`].
-pub fn read_label(input: &mut dyn BufRead) -> Result<Label, Fault> {
-    let first = line(input, MAX_FIRST_BYTES)?;
-    if first.starts_with(b"\xff\xfe") || first.starts_with(b"\xfe\xff") {
-        return Err(Fault::Text);
+/// The part of a file that is in clear.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Head {
+    /// What a person needs to choose a backup.
+    pub label: Label,
+    /// The file's place in a chain, if it is part of one.
+    pub chained: Option<Chained>,
+    is_compressed: bool,
+    /// Its length in the file.
+    bytes: u64,
+}
+
+/// The second line of a file.
+#[derive(Serialize, Deserialize)]
+struct LabelLine {
+    #[serde(flatten)]
+    label: Label,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    link: Option<Link>,
+    #[serde(default, skip_serializing)]
+    sums: Option<Sums>,
+}
+
+impl Head {
+    /// Reads the part that is in clear. The sealed part follows in `input`.
+    ///
+    /// # Errors
+    /// Every variant of [`Fault`] but [`Fault::Closed`].
+    pub fn read(input: &mut dyn BufRead) -> Result<Self, Fault> {
+        let first = line(input, MAX_FIRST_BYTES)?;
+        if first.starts_with(b"\xff\xfe") || first.starts_with(b"\xfe\xff") {
+            return Err(Fault::Text);
+        }
+        let version = str::from_utf8(&first)
+            .ok()
+            .and_then(|first| first.strip_prefix(MAGIC)?.strip_prefix(' '))
+            .ok_or(Fault::NotOne)?;
+        let Some(version) = version.strip_suffix('\n') else {
+            return Err(Fault::Cut);
+        };
+        let is_compressed = match version.parse::<u32>() {
+            Ok(1) => false,
+            Ok(VERSION) => true,
+            Ok(newer) if newer > VERSION => return Err(Fault::Newer),
+            // An editor that ends lines with CR LF has changed the sealed part too.
+            _ => return Err(Fault::Damaged),
+        };
+        let second = line(input, MAX_LINE_BYTES as u64)?;
+        if !second.ends_with(b"\n") {
+            return Err(Fault::Cut);
+        }
+        let LabelLine { label, link, sums } =
+            serde_json::from_slice(&second).map_err(|_| Fault::Damaged)?;
+        let covered = second.windows(SUMS.len()).rposition(|it| it == SUMS);
+        let chained = match (link, sums, covered) {
+            (None, None, _) => None,
+            (Some(link), Some(sums), Some(end)) => Some(Chained {
+                link,
+                sums,
+                covered: [&first, &second[..end]].concat(),
+            }),
+            _ => return Err(Fault::Damaged),
+        };
+        Ok(Self {
+            label,
+            chained,
+            is_compressed,
+            bytes: (first.len() + second.len()) as u64,
+        })
     }
-    let version = str::from_utf8(&first)
-        .ok()
-        .and_then(|first| first.strip_prefix(MAGIC)?.strip_prefix(' '))
-        .ok_or(Fault::NotOne)?;
-    let Some(version) = version.strip_suffix('\n') else {
-        return Err(Fault::Cut);
+}
+
+/// Writes the part that is in clear, with blanks in place of the checksums. Returns the bytes that the checksums cover.
+fn write_head(out: &mut dyn Write, label: &Label, link: Option<&Link>) -> io::Result<Vec<u8>> {
+    let version = if label.level < COMPRESSED_SINCE {
+        1
+    } else {
+        VERSION
     };
-    match version.parse::<u32>() {
-        Ok(VERSION) => {}
-        Ok(newer) if newer > VERSION => return Err(Fault::Newer),
-        // An editor that ends lines with CR LF has changed the sealed part too.
-        _ => return Err(Fault::Damaged),
+    let mut head = format!("{MAGIC} {version}\n").into_bytes();
+    let line = LabelLine {
+        label: label.clone(),
+        link: link.cloned(),
+        sums: None,
+    };
+    serde_json::to_writer(&mut head, &line)?;
+    if link.is_some() {
+        // The closing brace follows the checksums.
+        head.pop();
     }
-    let label = line(input, MAX_LINE_BYTES as u64)?;
-    if !label.ends_with(b"\n") {
-        return Err(Fault::Cut);
-    }
-    serde_json::from_slice(&label).map_err(|_| Fault::Damaged)
+    out.write_all(&head)?;
+    let blanks = if link.is_some() { SUMS_BYTES } else { 0 };
+    writeln!(out, "{:blanks$}", "")?;
+    Ok(head)
 }
 
 /// A line with its end, or fewer bytes where `input` or the limit ends.
@@ -93,6 +181,13 @@ fn line(input: &mut dyn BufRead, most: u64) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     input.take(most).read_until(b'\n', &mut line)?;
     Ok(line)
+}
+
+/// The next bytes of a part that must not end here.
+fn array<const N: usize>(input: &mut dyn Read) -> io::Result<[u8; N]> {
+    let mut bytes = [0; N];
+    input.read_exact(&mut bytes)?;
+    Ok(bytes)
 }
 
 #[cfg(test)]

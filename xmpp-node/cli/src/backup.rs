@@ -1,38 +1,48 @@
-//! `xmpp backup` writes everything that a cluster has into one sealed file, and `xmpp restore` begins a cluster with it.
+//! `xmpp backup` writes everything that a cluster has into one sealed file, or what has changed since the last backup.
+//! `xmpp restore` begins a cluster with it.
 //!
 //! The file is sealed here, not by the node: see the crate `xmpp-backup` for its format.
 
 mod bucket;
 mod ca;
+mod chain;
 mod choice;
 mod dated;
+mod location;
 mod place;
+mod progress;
 pub(super) mod restore;
 mod secrets;
 mod shown;
+mod verify;
 mod volume;
 mod writing;
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, Write};
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use xmpp_backup::age::{self, Header, Identity};
-use xmpp_backup::{Fault, read_label};
-use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
+use xmpp_backup::age::{Identity, Key};
+use xmpp_backup::{Fault, Head, Locked, Opened};
+use xmpp_node_api::admin::AdminError;
+use xmpp_node_client::admin::ClientError;
 
 use self::bucket::StoreOptions;
-use self::place::{Found, Place, Source};
+use self::place::{Chosen, Place, Source};
+use self::progress::{Meter, ProgressOption};
 use self::secrets::{OpenWith, SealWith};
 use self::shown::{Shown, Warning};
+use self::verify::VerifyCommand;
+use self::writing::Policy;
 use super::target::Target;
 use super::{Answer, Failure, Output};
 
 /// Bytes of the file that are read at a time.
 const PIECE_BYTES: usize = 64 * 1024;
+const FULL_EVERY_DAYS: u16 = 7;
 
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -44,13 +54,23 @@ pub(super) struct BackupCommand {
     #[arg(required = true)]
     place: Option<Place>,
     /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted; the new one is
-    /// always kept.
+    /// always kept, and so is every backup that a kept incremental backup needs.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
+    /// Write only what has changed since the newest backup in the directory or bucket. A restore then needs all files
+    /// back to the last full backup [env: XMPP_BACKUP_INCREMENTAL=true].
+    #[arg(long)]
+    incremental: bool,
+    /// With --incremental, write a full backup when the last one is this many days old [env: XMPP_BACKUP_FULL_EVERY;
+    /// default: 7].
+    #[arg(long, value_name = "DAYS")]
+    full_every: Option<NonZeroU16>,
     #[command(flatten)]
     seal: SealWith,
     #[command(flatten)]
     store: StoreOptions,
+    #[command(flatten)]
+    progress: ProgressOption,
 }
 
 #[derive(Debug, Subcommand)]
@@ -64,6 +84,11 @@ enum Other {
         #[command(flatten)]
         open: OpenWith,
     },
+    /// Check a backup and the files that it needs, or all backups in a directory or S3 bucket.
+    ///
+    /// Without the passphrase or key, only the checksums of backups created with --incremental are checked. The exit
+    /// code is 1 if a backup is missing, damaged or unchecked.
+    Verify(VerifyCommand),
     /// Extract the domain CA from a backup as domain-ca.crt and domain-ca.key.
     Ca {
         #[command(flatten)]
@@ -82,6 +107,7 @@ enum Other {
 
 impl BackupCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
+        let full_every = self.full_every_days();
         match (self.command, self.place) {
             // After an option, clap reads the name of a subcommand as the place.
             (None, Some(Place::Path(path)))
@@ -92,7 +118,8 @@ impl BackupCommand {
                     path.display()
                 )))
             }
-            (Some(Other::Show { source, open }), _) => show(&source, &open, output).await,
+            (Some(Other::Show { source, open }), _) => show(&source, open, output).await,
+            (Some(Other::Verify(command)), _) => command.execute(output).await,
             (
                 Some(Other::Ca {
                     source,
@@ -100,7 +127,7 @@ impl BackupCommand {
                     open,
                 }),
                 _,
-            ) => ca::extract(&source, &open, &folder, output).await,
+            ) => ca::extract(&source, open, &folder, output).await,
             (Some(Other::List(source)), _) => {
                 let names = source.list().await?;
                 Answer::of(output, &names, || match names.is_empty() {
@@ -110,75 +137,98 @@ impl BackupCommand {
             }
             (Some(Other::Key { file }), _) => new_key(&file, output),
             (None, Some(place)) => {
-                let keep = self.keep.map(|keep| usize::from(keep.get()));
-                let client = target.client()?;
-                let written =
-                    writing::write(&client, &place, keep, &self.store, self.seal, output).await;
+                let policy = Policy {
+                    keep: self.keep.map(|keep| usize::from(keep.get())),
+                    full_every_days: full_every?,
+                };
+                let (client, meter) = (target.client()?, Meter::new(self.progress, output));
+                let written = writing::write(
+                    &client,
+                    &place,
+                    policy,
+                    &self.store,
+                    self.seal,
+                    &meter,
+                    output,
+                )
+                .await;
                 // Also after a failure, whose cause may be the volume, unless that was the node's.
-                if let (Place::Path(folder), Some(keep)) = (&place, keep)
+                if let (Place::Path(folder), Some(keep)) = (&place, policy.keep)
                     && !matches!(written, Err(Failure::Client(_)))
                 {
-                    volume::report(&client, folder, keep).await;
+                    volume::report(&client, folder, keep, policy.full_every_days).await;
                 }
                 written
             }
             (None, None) => Err(Failure::Usage("the PLACE argument is required".to_owned())),
         }
     }
-}
 
-/// A backup whose label was read, and whose content can be.
-struct Open {
-    /// Its name for messages.
-    name: PathBuf,
-    content: BufReader<age::Opener<Box<dyn BufRead + Send>>>,
-    contents: Contents,
-    /// The first line of the content.
-    line: Vec<u8>,
-}
-
-fn open(found: Found, with: &OpenWith) -> Result<Open, Failure> {
-    let Found { name, mut input } = found;
-    let refused = |fault: &Fault| unusable(&name, fault);
-    let label = read_label(&mut input).map_err(|fault| refused(&fault))?;
-    let header = Header::read(&mut input).map_err(|fault| refused(&fault))?;
-    let key = with.key(header.kind())?;
-    let content = header.open(input, &key).map_err(|fault| refused(&fault))?;
-    let mut content = BufReader::with_capacity(PIECE_BYTES, content);
-    let mut line = Vec::new();
-    let mut first = content.by_ref().take(MAX_LINE_BYTES as u64);
-    first
-        .read_until(b'\n', &mut line)
-        .map_err(|error| local(&name, &error))?;
-    let contents: Contents = serde_json::from_slice(&line).map_err(|_| refused(&Fault::Damaged))?;
-    // The label in clear can be changed by anybody.
-    if contents.label != label {
-        return Err(refused(&Fault::Damaged));
+    /// `None` if the backup is not incremental. The variables are for the operator, whose images may have a release without the options.
+    fn full_every_days(&self) -> Result<Option<u16>, Failure> {
+        if !self.incremental && !is_on("XMPP_BACKUP_INCREMENTAL") {
+            return match self.full_every {
+                Some(_) => Err(Failure::Usage(
+                    "--full-every requires --incremental".to_owned(),
+                )),
+                None => Ok(None),
+            };
+        }
+        let days = match (self.full_every, set("XMPP_BACKUP_FULL_EVERY")) {
+            (None, Some(text)) => Some(text.parse().map_err(|_| {
+                Failure::Usage(
+                    "XMPP_BACKUP_FULL_EVERY must be a number of days, at least 1".to_owned(),
+                )
+            })?),
+            (days, _) => days,
+        };
+        Ok(Some(days.map_or(FULL_EVERY_DAYS, NonZeroU16::get)))
     }
-    Ok(Open {
-        name,
-        content,
-        contents,
-        line,
-    })
 }
 
-async fn show(source: &Source, with: &OpenWith, output: Output) -> Result<Answer, Failure> {
-    let chosen = source.choose().await?;
-    let mut found = chosen.fetch().await?;
-    let mut shown = match with.is_given() {
-        false => {
-            let label = read_label(&mut found.input);
-            Shown::closed(label.map_err(|fault| unusable(&found.name, &fault))?)
-        }
-        true => {
-            let mut open = open(found, with)?;
-            // Only its end shows that a backup is complete.
-            io::copy(&mut open.content, &mut io::sink())
-                .map_err(|error| local(&open.name, &error))?;
-            Shown::of(open.contents)
-        }
-    };
+/// Runs work that reads files or objects on a thread.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Failure::Local(error.to_string()))?
+}
+
+/// Decrypts the first line of a backup. Also returns the key, and the length of the file if it is known. Blocks.
+fn open(
+    chosen: &Chosen,
+    with: &OpenWith,
+    meter: &Meter,
+) -> Result<(Opened, Key, Option<u64>), Failure> {
+    let failed = |error| local(chosen.place.to_string().as_ref(), &error);
+    let (input, bytes) = chosen.read(meter).map_err(failed)?;
+    let file = Locked::read(input).map_err(failed)?;
+    let key = with.key(file.kind())?;
+    Ok((file.open(&key).map_err(failed)?, key, bytes))
+}
+
+async fn show(source: &Source, with: OpenWith, output: Output) -> Result<Answer, Failure> {
+    let (chosen, meter) = (
+        source.choose().await?,
+        Meter::new(ProgressOption::default(), output),
+    );
+    let (mut shown, chosen) = blocking(move || {
+        let failed = |error| local(chosen.place.to_string().as_ref(), &error);
+        let shown = if with.is_given() {
+            let (mut file, _, bytes) = open(&chosen, &with, &meter)?;
+            let _watch = meter.watch("reading the backup", bytes);
+            file.check().map_err(failed)?;
+            Shown::of(file.contents).following(chain::parent(&file.head))
+        } else {
+            let read = chosen
+                .read(&meter)
+                .and_then(|mut it| Ok(Head::read(&mut it.0)?));
+            let head = read.map_err(failed)?;
+            Shown::closed(head.label.clone()).following(chain::parent(&head))
+        };
+        Ok((shown, chosen))
+    })
+    .await?;
     if chosen.place != source.place {
         shown.place = Some(chosen.place.to_string());
     }
@@ -202,10 +252,10 @@ fn new_key(path: &Path, output: Output) -> Result<Answer, Failure> {
     };
     write().map_err(|error| local(path, &error))?;
     #[derive(Serialize)]
-    struct Key {
+    struct Public {
         recipient: String,
     }
-    let key = Key { recipient };
+    let key = Public { recipient };
     Answer::of(output, &key, || format!("{}\n", key.recipient))
 }
 
@@ -221,13 +271,24 @@ fn unusable(path: &Path, fault: &Fault) -> Failure {
 
 /// The failure for a file that cannot be read or written.
 fn local(path: &Path, error: &io::Error) -> Failure {
-    match error
-        .get_ref()
-        .and_then(|inner| inner.downcast_ref::<Fault>())
-    {
+    let inner = error.get_ref();
+    if let Some(refusal) = inner.and_then(|it| it.downcast_ref::<AdminError>()) {
+        return ClientError::Refused(refusal.clone()).into();
+    }
+    match inner.and_then(|it| it.downcast_ref::<Fault>()) {
         Some(fault) => unusable(path, fault),
         None => super::home::local(path, error),
     }
+}
+
+/// The value of a variable, without the line break that a Secret made of a file often has.
+fn set(variable: &str) -> Option<String> {
+    let value = std::env::var(variable).ok()?;
+    Some(value.trim().to_owned()).filter(|value| !value.is_empty())
+}
+
+fn is_on(variable: &str) -> bool {
+    set(variable).is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
 #[cfg(test)]

@@ -145,10 +145,11 @@ xmpp erasure list
 xmpp erasure cancel user/juliet
 xmpp abuse top
 xmpp abuse find-messages juliet --text lottery
-xmpp backup /var/backups/xmpp --keep 7
+xmpp backup /var/backups/xmpp --incremental --keep 14
 xmpp backup s3://backups/xmpp --passphrase-file passphrase.txt
 xmpp backup list /var/backups/xmpp
 xmpp backup show /var/backups/xmpp
+xmpp backup verify /var/backups/xmpp --identity backup.key
 xmpp restore /var/backups/xmpp
 xmpp rescue stanzas.jsonl
 xmpp data import /var/lib/prosody --dry-run

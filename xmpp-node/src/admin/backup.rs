@@ -1,8 +1,8 @@
 //! The routes for backups, whose bodies are not JSON: a backup is as large as the state of the
 //! cluster, so it is streamed in pieces.
 //!
-//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`IDLE_TIMEOUT`] for each. A caller that takes longer gets nothing
-//! more.
+//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`IDLE_TIMEOUT`] or [`RESTORE_IDLE_TIMEOUT`] for each. The whole
+//! transfer has no deadline.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::Arc;
@@ -31,19 +31,35 @@ const PIECE_BYTES: usize = 64 * 1024;
 /// Pieces that wait for the network, or for the disk.
 const PIECES: usize = 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The caller of a restore may be retrying a request to its bucket.
+const RESTORE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+/// How long a refusal waits for the rest of the body. Some callers read the answer only after they have sent it all.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Piece = io::Result<Bytes>;
+
+/// The options of a backup request.
+#[derive(Debug, Deserialize)]
+pub(super) struct BackupOptions {
+    /// Asks for an incremental backup: the position of the previous one, or empty for the first.
+    after: Option<String>,
+}
 
 /// Answers with a backup. If it cannot be finished, the connection ends without the end of the body.
 pub(super) async fn backup(
     State(control): State<Arc<dyn Control>>,
     Extension(caller): Extension<Caller>,
+    options: Result<Query<BackupOptions>, QueryRejection>,
 ) -> HttpResponse {
+    let after = match options {
+        Ok(Query(options)) => options.after,
+        Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
+    };
     let kind = [
         (header::CONTENT_TYPE, "application/octet-stream"),
         (header::CACHE_CONTROL, "no-store"),
     ];
-    match begin(&*control, &caller).await {
+    match begin(&*control, &caller, after).await {
         Ok(write) => (kind, body(write)).into_response(),
         Err(error) => answer(Err(error)),
     }
@@ -53,9 +69,10 @@ pub(super) async fn backup(
 pub(crate) async fn begin(
     control: &dyn Control,
     caller: &Caller,
+    after: Option<String>,
 ) -> Result<WriteBackup, AdminError> {
     permitted("backup", caller)?;
-    let write = control.backup().await?;
+    let write = control.backup(after).await?;
     tracing::info!(%caller, uid = caller.uid(), "backup started");
     Ok(write)
 }
@@ -116,28 +133,35 @@ pub(super) async fn restore(
         tracing::info!(request = "restore", %caller, object, uid = caller.uid(), "admin request done");
         Ok(())
     });
-    let mut body = body.into_data_stream();
-    loop {
-        let piece = match timeout(IDLE_TIMEOUT, body.next()).await {
-            Ok(Some(piece)) => piece.map_err(io::Error::other),
-            Ok(None) => break,
-            Err(_) => Err(io::ErrorKind::TimedOut.into()),
-        };
-        let ends = piece.is_err();
-        // After a refusal the rest is read too, since the caller looks for the answer only then.
-        let _ = sender.send(piece).await;
-        if ends {
-            break;
-        }
-    }
-    drop(sender);
+    let receiving = tokio::spawn(receive(body, sender));
     let done = work
         .await
         .unwrap_or_else(|error| Err(AdminError::new(ErrorCode::Internal, error.to_string())));
     if let Err(error) = &done {
         tracing::info!(%error, "the backup was not restored");
+        let _ = timeout(DRAIN_TIMEOUT, receiving).await;
     }
     answer(done.map(|()| Response::Done {}))
+}
+
+/// Passes the pieces of a body on, and discards them once nobody takes them.
+async fn receive(body: Body, sender: mpsc::Sender<Piece>) {
+    let mut body = body.into_data_stream();
+    loop {
+        let piece = match timeout(RESTORE_IDLE_TIMEOUT, body.next()).await {
+            Ok(Some(piece)) => piece.map_err(io::Error::other),
+            Ok(None) => return,
+            Err(_) => Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                format!("no data arrived for {} s", RESTORE_IDLE_TIMEOUT.as_secs()),
+            )),
+        };
+        let ends = piece.is_err();
+        let _ = sender.send(piece).await;
+        if ends {
+            return;
+        }
+    }
 }
 
 fn permitted(name: &str, caller: &Caller) -> Result<(), AdminError> {

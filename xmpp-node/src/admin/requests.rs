@@ -54,8 +54,8 @@ impl Control for Node {
         Box::pin(self.fulfil_or_forward(request))
     }
 
-    fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
-        Box::pin(self.noted_backup())
+    fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
+        Box::pin(self.noted_backup(after))
     }
 
     fn restore(

@@ -76,7 +76,7 @@ impl Control for TestControl {
         futures::future::ready(answer).boxed()
     }
 
-    fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
+    fn backup(&self, _: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
         let write: WriteBackup = Box::new(|out| out.write_all(BACKUP));
         futures::future::ready(Ok(write)).boxed()
     }

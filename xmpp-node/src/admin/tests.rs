@@ -82,7 +82,7 @@ async fn a_backup_goes_through_both_ways_and_a_refusal_comes_back() {
         backup.extend_from_slice(piece);
         Ok(())
     };
-    client.backup(take).await.expect("it is made");
+    client.backup(None, take).await.expect("it is made");
     assert_eq!(backup, BACKUP);
     // Far more than the pieces that wait on the way.
     let large = vec![b'x'; 4 << 20];

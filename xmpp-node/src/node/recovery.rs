@@ -7,7 +7,9 @@
 //! stanzas with it. A backup locks the state only while it is cloned, and may hold as much memory as the
 //! state has until it is read.
 
-use std::io::{self, BufRead, Read as _, Write};
+mod input;
+
+use std::io::{self, BufRead, Write};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -16,21 +18,22 @@ use secrecy::ExposeSecret as _;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use xmpp_core::modules::store::journal;
-use xmpp_core::router::{Level, Newer, Router};
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_node_api::backup::{Contents, DomainCa, Label, MAX_LINE_BYTES};
+use xmpp_node_api::backup::{Contents, DomainCa, Label};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
+use self::input::{reading, sealing_key};
 use super::membership::Removed;
 use super::{Node, WriteBackup};
 use crate::node::settings::Settings;
 use crate::replication::consensus::recovery;
 use crate::security::identity::Identity;
-use crate::security::sealing::{self, SealingKey};
+use crate::security::sealing;
 use crate::security::tls::authorities;
-use crate::store::backup;
+use crate::store::backup::{Destination, Position};
 use crate::store::embedded::Embedded;
 use crate::store::gap::Gap;
 use crate::store::s3::presign::hex;
@@ -96,7 +99,10 @@ impl Recovery {
                 // The snapshot comes last: without it the node is empty, and can be restored again.
                 identity.set_sealing_key(&sealing_key(&contents)?)?;
                 identity.set_cluster_id(&cluster)?;
-                if contents.store.is_some() {
+                if journal(&router)
+                    .settings()
+                    .is_some_and(|it| it.backend.is_empty())
+                {
                     Embedded::new(dir, &settings.store, local.id).adopt_restored()?;
                 }
                 if let Some(ca) = &contents.domain_ca {
@@ -109,8 +115,9 @@ impl Recovery {
 }
 
 impl Node {
-    /// Makes a backup with everything that was accepted before this call. The result writes it, and blocks on its output.
-    pub(crate) async fn backup(&self) -> Result<WriteBackup, AdminError> {
+    /// Makes a backup with everything that was accepted before this call. The result writes it, and blocks on its output. `after` asks
+    /// for an incremental backup.
+    pub(crate) async fn backup(&self, after: Option<String>) -> Result<WriteBackup, AdminError> {
         let unavailable = |text: &str| AdminError::new(ErrorCode::Unavailable, text);
         let one = Arc::clone(&self.backups).try_lock_owned();
         let one = one.map_err(|_| {
@@ -132,19 +139,30 @@ impl Node {
         let key = self.streams.sealing.load_full();
         let key = key.ok_or_else(|| unavailable("this node has no sealing key yet"))?;
         let store = Arc::clone(&self.streams.store);
-        let rows = store.contents().await.map_err(|fault| {
+        let incomplete = |fault: &str| {
             unavailable(&format!(
                 "no member has a complete store to back up: the store {fault}"
             ))
             .with_fix(
                 "check `xmpp store show` on each member, and run `xmpp doctor` for instructions",
             )
-        })?;
+        };
+        let rows = store.contents().await.map_err(|fault| incomplete(&fault))?;
         let domain_ca = self.domain_ca().await;
         let (router, applied) = {
             let router = self.streams.applied.router();
             // The state may be some entries ahead, but it is never behind.
             (router.clone(), *self.streams.applied.index().borrow())
+        };
+        let (increment, cursor) = match after.filter(|_| router.level() >= Level::V0_4) {
+            Some(after) => {
+                let answer = store
+                    .increment(Position::of(&router, &key), &key, &after)
+                    .await;
+                let (increment, cursor) = answer.ok_or_else(|| incomplete("does not answer"))?;
+                (Some(increment), cursor)
+            }
+            None => (None, 0),
         };
         let contents = Contents {
             label: Label {
@@ -167,6 +185,7 @@ impl Node {
                 .map(|_| rows.unwrap_or_default()),
             sealing_key: Secret::new(hex(key.expose())),
             domain_ca,
+            increment,
         };
         // With a store, the state is taken again after the rows.
         let (router, runtime) = (
@@ -176,7 +195,7 @@ impl Node {
         Ok(Box::new(move |out: &mut dyn Write| {
             let _one = one;
             writeln!(out, "{}", serde_json::to_string(&contents)?)?;
-            let router = router.map_or_else(|| store.write_backup(&runtime, out), Ok)?;
+            let router = router.map_or_else(|| store.write_backup(&runtime, cursor, out), Ok)?;
             router.write_snapshot(out)?;
             out.flush()
         }))
@@ -201,8 +220,8 @@ impl Node {
             )
             .with_fix("restore on an empty node; to empty this node, save its stanzas with `xmpp rescue <file>`, then run `xmpp reset`"));
         }
-        let (mut contents, mut input) =
-            reading(move || Ok((first_line(&mut input)?, input))).await?;
+        let ((database, mut contents), mut input) =
+            reading(move || Ok((input::first_lines(&mut *input)?, input))).await?;
         self.fits(&contents, id.as_deref())?;
         let cluster = match id.or_else(|| self.settings.cluster_id.clone()) {
             Some(id) => id,
@@ -211,10 +230,15 @@ impl Node {
         };
         let settings = &self.settings;
         let embedded = Embedded::new(&settings.dir, &settings.store, self.consensus.local.id);
+        let dir = settings.dir.clone();
         let how = reading(move || {
-            let router = read_rest(&mut input, &mut contents, &embedded, &cluster);
-            // The first error is the one to tell.
-            let router = router.inspect_err(|_| drop(embedded.forget_restored()))?;
+            let destination = match database.filter(|_| contents.store.is_some()) {
+                Some(it) => Destination::server(&it, &sealing_key(&contents)?, &cluster, &dir)
+                    .map_err(io::Error::other)?,
+                None => Destination::Embedded(embedded),
+            };
+            let router = input::rest(&mut input, &mut contents, &destination, &cluster);
+            let router = router.inspect_err(|_| destination.abandon())?;
             Ok(Recovery::Restored {
                 contents: Box::new(contents),
                 router: Box::new(router),
@@ -333,68 +357,4 @@ fn restore_ca(settings: &Settings, ca: &DomainCa) {
     }
     // The running node tries again, and logs the faults.
     let _ = settings.tls.reload();
-}
-
-/// Reads a part of a backup on a thread.
-async fn reading<T: Send + 'static>(
-    read: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> Result<T, AdminError> {
-    let read = tokio::task::spawn_blocking(read).await;
-    read.map_err(io::Error::other).flatten().map_err(|error| {
-        let newer = error.get_ref().is_some_and(|inner| inner.is::<Newer>());
-        let code = if newer {
-            ErrorCode::Conflict
-        } else {
-            ErrorCode::Invalid
-        };
-        AdminError::new(code, format!("the backup cannot be restored: {error}"))
-    })
-}
-
-fn invalid(text: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, text)
-}
-
-/// Reads the first line of what [`Node::backup`] wrote.
-fn first_line(input: &mut Box<dyn BufRead + Send>) -> io::Result<Contents> {
-    let mut line = Vec::new();
-    let mut first = input.by_ref().take(MAX_LINE_BYTES as u64);
-    first.read_until(b'\n', &mut line)?;
-    let contents: Contents =
-        serde_json::from_slice(&line).map_err(|_| invalid("its header line is invalid"))?;
-    // A newer level may come with a state that this build cannot even begin to read.
-    Level(contents.label.level)
-        .supported()
-        .map_err(|newer| io::Error::new(io::ErrorKind::InvalidData, newer))?;
-    sealing_key(&contents).map_err(|_| invalid("its sealing key is invalid"))?;
-    Ok(contents)
-}
-
-/// Reads the rows, if there are any, into a store for the new cluster, and then the state.
-fn read_rest(
-    input: &mut dyn io::Read,
-    contents: &mut Contents,
-    embedded: &Embedded,
-    cluster: &str,
-) -> io::Result<Router> {
-    let mut cursor = 0;
-    if contents.store.is_some() {
-        (cursor, contents.applied) = backup::read(input, embedded, cluster)?;
-    }
-    let mut router = Router::read_snapshot(input)?;
-    if !(journal(&router).trimmed()..=journal(&router).last()).contains(&cursor) {
-        return Err(invalid("its store does not match its replicated state"));
-    }
-    router.set_store_backend(Vec::new());
-    Ok(router)
-}
-
-fn sealing_key(contents: &Contents) -> anyhow::Result<SealingKey> {
-    let digits = contents.sealing_key.expose();
-    let pairs = digits.as_bytes().chunks(2).map(|pair| {
-        let pair = str::from_utf8(pair)?;
-        Ok(u8::from_str_radix(pair, 16)?)
-    });
-    let key = pairs.collect::<anyhow::Result<Vec<u8>>>()?;
-    Ok(SealingKey::new(&key)?)
 }

@@ -201,7 +201,7 @@ impl Control for Halted {
         Box::pin(async { Err(self.error()) })
     }
 
-    fn backup(&self) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
+    fn backup(&self, _: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
         Box::pin(async { Err(self.error()) })
     }
 

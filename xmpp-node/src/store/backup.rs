@@ -8,11 +8,15 @@
 //! row is also in the state, and the state's journal has all records that the rows lack. The other way round, the state could name items
 //! and files whose rows were gone before they were read.
 //!
-//! A backup names no server, and is always restored into SQLite. So a restored cluster cannot touch the database of its original.
+//! An incremental backup has only the frames after a [`position`]. A backup names no server, so a restored cluster cannot touch the
+//! database of its original; [`loading`] puts the rows into a new one.
 //!
 //! Bounds: one batch in memory, of at most [`FRAME_BYTES`].
 
-use std::io::{self, Read, Write};
+mod loading;
+mod position;
+
+use std::io::{self, Write};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
@@ -20,10 +24,11 @@ use tokio::time::{sleep, timeout};
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::backup::StoreContents;
-use xmpp_store::{Batch, Database as _, Error};
+use xmpp_store::Batch;
 
+pub(crate) use self::loading::Destination;
+pub(crate) use self::position::Position;
 use super::Store;
-use super::embedded::Embedded;
 use super::writer::RETRY;
 
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a stanza.
@@ -51,9 +56,13 @@ impl Store {
         }))
     }
 
-    /// Writes the part, and returns the state that must follow it. Blocks.
-    pub(crate) fn write_backup(&self, runtime: &Handle, out: &mut dyn Write) -> io::Result<Router> {
-        let mut cursor = 0;
+    /// Writes the part with the records after `cursor`, and returns the state that must follow it. Blocks.
+    pub(crate) fn write_backup(
+        &self,
+        runtime: &Handle,
+        mut cursor: u64,
+        out: &mut dyn Write,
+    ) -> io::Result<Router> {
         loop {
             let next = runtime.block_on(async { timeout(TIMEOUT, self.next_part(cursor)).await });
             match next.map_err(|_| {
@@ -70,6 +79,8 @@ impl Store {
                             .to_le_bytes(),
                     )?;
                     out.write_all(&bytes)?;
+                    // Batches of erased rows are nearly empty, and the reader must see progress.
+                    out.flush()?;
                     cursor = batch.through;
                 }
                 Part::State(mut router, applied) => {
@@ -116,39 +127,4 @@ impl Store {
 enum Part {
     Rows(Batch),
     State(Box<Router>, u64),
-}
-
-/// Reads the part into a store that [`Embedded::adopt_restored`] can put in place. Returns its cursor and the index of the state. Blocks.
-pub(crate) fn read(
-    input: &mut dyn Read,
-    embedded: &Embedded,
-    cluster: &str,
-) -> io::Result<(u64, u64)> {
-    let invalid = || io::Error::new(io::ErrorKind::InvalidData, "its store is damaged");
-    let failed = |error| match error {
-        Error::Gap(_) => invalid(),
-        error => io::Error::other(error),
-    };
-    let database = embedded.open_restored(cluster).map_err(failed)?;
-    loop {
-        let mut length = [0; 4];
-        input.read_exact(&mut length)?;
-        let mut bytes = match u32::from_le_bytes(length) {
-            0 => break,
-            length @ ..=FRAME_BYTES => vec![0; length as usize],
-            _ => return Err(invalid()),
-        };
-        input.read_exact(&mut bytes)?;
-        let batch: Batch = postcard::from_bytes(&bytes).map_err(|_| invalid())?;
-        embedded
-            .require_space(0)
-            .and_then(|()| database.write(&batch))
-            .map_err(failed)?;
-    }
-    let mut applied = [0; 8];
-    input.read_exact(&mut applied)?;
-    Ok((
-        database.sync().map_err(failed)?,
-        u64::from_le_bytes(applied),
-    ))
 }

@@ -344,6 +344,8 @@ groups:
       schedule: 0 4 * * *
       timeZone: Europe/Oslo
       keep: 3
+      incremental: true
+      fullEveryDays: 3
       passphraseRef.name: two
       passphraseRef.key: a
       volume.claimName: second

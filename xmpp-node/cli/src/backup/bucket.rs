@@ -9,25 +9,25 @@
 
 mod cause;
 mod credentials;
+mod download;
 
-use std::env;
 use std::fs::File;
-use std::io::{self, Read as _, Seek as _, Write as _};
+use std::io::{self, Read as _, Seek as _};
 
 use clap::Args;
-use futures::TryStreamExt as _;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
-use object_store::{MultipartUpload, ObjectStoreExt as _};
+use object_store::{MultipartUpload, ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
 use reqwest::Url;
 use rustls::pki_types::CertificateDer;
-use tokio::time::timeout;
 use xmpp_files::pem;
-use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings, TIMEOUT, observed};
-use xmpp_node_client::progress::told;
+use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings, observed};
 
 use self::cause::Operation;
-use super::place::scratch;
+pub(super) use self::download::Download;
+use super::place::{in_folder, scratch};
+use super::progress::Meter;
+use super::{is_on, set};
 use crate::Failure;
 
 /// A backup up to this size goes in one request, and a larger one in parts of this size.
@@ -121,66 +121,73 @@ impl Bucket {
         Ok(keys.into_iter().filter_map(name).collect())
     }
 
-    /// Stores a file. The object appears when it is complete.
-    pub(super) async fn put(&self, key: &str, mut file: File) -> Result<(), Failure> {
+    pub(super) fn name(&self) -> &str {
+        &self.0.settings().bucket
+    }
+
+    /// Stores a file. The object appears when it is complete. Returns false if another object has taken the name.
+    pub(super) async fn put(
+        &self,
+        folder: &str,
+        name: &str,
+        file: &mut File,
+        meter: &Meter,
+    ) -> Result<bool, Failure> {
         let length = file
             .rewind()
             .and_then(|()| file.metadata())
             .map_err(|error| scratch(&error))?
             .len();
-        let (path, part) = (path(key)?, PART_BYTES.max(length.div_ceil(PARTS)));
+        let (path, part) = (
+            path(&in_folder(folder, name))?,
+            PART_BYTES.max(length.div_ceil(PARTS)),
+        );
         let failed = |error| self.failure(Operation::Put, &error);
-        let put = async {
-            if length <= part {
-                let whole = next_part(&mut file, part).map_err(|error| scratch(&error))?;
-                let stored = observed(self.0.store().put(&path, whole.into())).await;
-                return stored.map(drop).map_err(failed);
-            }
-            let mut upload = observed(self.0.store().put_multipart(&path))
-                .await
-                .map_err(failed)?;
-            let sent = async {
-                for _ in 0..length.div_ceil(part) {
-                    let next = next_part(&mut file, part).map_err(|error| scratch(&error))?;
-                    observed(upload.put_part(next.into()))
-                        .await
-                        .map_err(failed)?;
-                }
-                observed(upload.complete()).await.map(drop).map_err(failed)
+        let _watch = meter.watch("uploading the backup", Some(length));
+        if length <= part {
+            let whole = PutPayload::from(next_part(file, part).map_err(|error| scratch(&error))?);
+            let put = async |mode: PutMode| {
+                observed(self.0.store().put_opts(&path, whole.clone(), mode.into())).await
             };
-            let sent = sent.await;
-            if sent.is_err() {
-                // The store would keep the parts, and charge for them.
-                let _ = MultipartUpload::abort(&mut upload).await;
+            match put(PutMode::Create).await {
+                Ok(_) => {}
+                Err(error) => match error.last.answer.as_ref().map(|it| it.status.as_u16()) {
+                    Some(304 | 409 | 412) => return Ok(false),
+                    // The store has no conditional writes.
+                    Some(400 | 501) => drop(put(PutMode::Overwrite).await.map_err(failed)?),
+                    _ => return Err(failed(error)),
+                },
             }
-            sent
-        };
-        told("uploading the backup", put).await
-    }
-
-    /// Reads an object into a file.
-    pub(super) async fn get(&self, key: &str, into: &mut File) -> Result<(), Failure> {
-        let failed = |error| self.failure(Operation::Get, &error);
-        let object = observed(self.0.store().get(&path(key)?)).await;
-        let mut pieces = object.map_err(failed)?.into_stream();
-        let read = async {
-            let origin = self.0.settings().endpoint.origin().ascii_serialization();
-            loop {
-                let piece = timeout(TIMEOUT, observed(pieces.try_next())).await;
-                let piece = piece.map_err(|_| cause::silent(&origin))?;
-                let piece = piece.map_err(|mut error| {
-                    // The request was sent before this piece was asked for.
-                    if error.last.origin.is_empty() {
-                        (error.last.origin, error.last.is_store) = (origin.clone(), true);
-                    }
-                    failed(error)
-                })?;
-                let Some(piece) = piece else { break };
-                into.write_all(&piece).map_err(|error| scratch(&error))?;
+            meter.add(whole.content_length());
+            return Ok(true);
+        }
+        let mut upload = observed(self.0.store().put_multipart(&path))
+            .await
+            .map_err(failed)?;
+        let sent = async {
+            for _ in 0..length.div_ceil(part) {
+                let next = next_part(file, part).map_err(|error| scratch(&error))?;
+                let bytes = next.len();
+                observed(upload.put_part(next.into()))
+                    .await
+                    .map_err(failed)?;
+                meter.add(bytes);
             }
-            Ok(())
+            // The library cannot make the last step conditional.
+            if self.names(folder).await?.iter().any(|it| it == name) {
+                return Ok(false);
+            }
+            observed(upload.complete())
+                .await
+                .map(|_| true)
+                .map_err(failed)
         };
-        told("downloading the backup", read).await
+        let sent = sent.await;
+        if !matches!(sent, Ok(true)) {
+            // The store would keep the parts, and charge for them.
+            let _ = MultipartUpload::abort(&mut upload).await;
+        }
+        sent
     }
 
     /// Removes an object.
@@ -273,14 +280,4 @@ fn with_variables(builder: AmazonS3Builder, variables: &[&str]) -> AmazonS3Build
         .fold(builder, |builder, (key, value)| {
             builder.with_config(key, value)
         })
-}
-
-/// The value of a variable, without the line break that a Secret made of a file often has.
-fn set(variable: &str) -> Option<String> {
-    let value = env::var(variable).ok()?;
-    Some(value.trim().to_owned()).filter(|value| !value.is_empty())
-}
-
-fn is_on(variable: &str) -> bool {
-    set(variable).is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }

@@ -10,8 +10,9 @@ use xmpp_node::tls::authorities::{DOMAIN_CA, backup};
 use xmpp_node_api::backup::DomainCa;
 
 use super::place::Source;
+use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
-use super::{Warning, local, open};
+use super::{Warning, blocking, local, open};
 use crate::{Answer, Failure, Output};
 
 /// They name the files of a CA. They are no options, since the operator sets them for images of all releases.
@@ -40,20 +41,23 @@ pub(super) fn given() -> Result<Option<DomainCa>, Warning> {
     })
 }
 
-/// The first line of a backup, with this CA or without any. Fields of later releases stay.
-pub(super) fn replaced(line: &[u8], ca: Option<&DomainCa>) -> io::Result<Vec<u8>> {
-    let mut fields: Map<String, Value> = serde_json::from_slice(line)?;
-    match ca {
-        Some(ca) => fields.insert("domain_ca".to_owned(), serde_json::to_value(ca)?),
-        None => fields.remove("domain_ca"),
+/// The first line of a backup, with the CA of the environment if it has none. Fields of later releases stay.
+pub(super) fn added(line: Vec<u8>) -> io::Result<Vec<u8>> {
+    let (Ok(Some(ca)), Ok(mut fields)) =
+        (given(), serde_json::from_slice::<Map<String, Value>>(&line))
+    else {
+        return Ok(line);
     };
+    fields
+        .entry("domain_ca")
+        .or_insert(serde_json::to_value(ca)?);
     Ok([serde_json::to_vec(&fields)?, vec![b'\n']].concat())
 }
 
 /// Runs `xmpp backup ca`.
 pub(super) async fn extract(
     source: &Source,
-    with: &OpenWith,
+    with: OpenWith,
     folder: &Path,
     output: Output,
 ) -> Result<Answer, Failure> {
@@ -64,9 +68,14 @@ pub(super) async fn extract(
             &doubt.fix,
         ));
     }
-    let Some(ca) = open(chosen.fetch().await?, with)?.contents.domain_ca else {
+    let (place, meter) = (
+        chosen.place.clone(),
+        Meter::new(ProgressOption::default(), output),
+    );
+    let Some(ca) = blocking(move || Ok(open(&chosen, &with, &meter)?.0.contents.domain_ca)).await?
+    else {
         return Err(Failure::refused(
-            format!("{}: this backup has no domain CA", chosen.place),
+            format!("{place}: this backup has no domain CA"),
             "use a backup from a cluster that generated its own CA and ran release 0.4.0 or later",
         ));
     };

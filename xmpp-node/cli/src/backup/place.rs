@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Seek as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -11,7 +11,9 @@ use xmpp_node_api::time::Timestamp;
 
 use super::bucket::{Bucket, StoreOptions};
 use super::choice::choose;
-use super::{PIECE_BYTES, Warning, dated, local};
+use super::location::{Input, Location, input};
+use super::progress::Meter;
+use super::{Warning, dated, local};
 use crate::Failure;
 
 /// A place as the command line names it.
@@ -68,13 +70,6 @@ impl fmt::Display for Place {
     }
 }
 
-/// A backup that can be read.
-pub(super) struct Found {
-    /// Its name for messages.
-    pub(super) name: PathBuf,
-    pub(super) input: Box<dyn BufRead + Send>,
-}
-
 /// The backup that a command reads.
 #[derive(Debug, Args)]
 pub(super) struct Source {
@@ -89,11 +84,12 @@ pub(super) struct Source {
 }
 
 /// One backup, which has not been read yet.
-pub(super) struct Chosen<'a> {
+pub(super) struct Chosen {
     pub(super) place: Place,
     /// Why another backup of its folder may be the right one.
     pub(super) doubts: Vec<Warning>,
-    store: &'a StoreOptions,
+    /// Where the other files of its chain are, and its name there.
+    pub(super) file: Option<(Location, String)>,
 }
 
 impl Source {
@@ -113,31 +109,37 @@ impl Source {
         Ok(backups.iter().map(|it| it.name.to_owned()).collect())
     }
 
-    /// Says which backup is meant.
-    pub(super) async fn choose(&self) -> Result<Chosen<'_>, Failure> {
-        let (place, doubts) = match &self.place {
-            Place::Path(folder) if folder.is_dir() => {
-                let names = names(folder).map_err(|error| local(folder, &error))?;
-                let (newest, doubts) = self.newest(&names)?;
-                (Place::Path(folder.join(newest)), doubts)
-            }
-            Place::Bucket { name, key } if !key.ends_with(dated::AFTER) => {
-                let names = Bucket::open(name, &self.store)?.names(key).await?;
-                let (newest, doubts) = self.newest(&names)?;
-                let (name, key) = (name.clone(), in_folder(key, newest));
-                (Place::Bucket { name, key }, doubts)
-            }
-            place if self.cluster.is_some() => {
-                return Err(Failure::Usage(format!(
-                    "--cluster requires a directory or s3://BUCKET/PREFIX, but {place} is neither"
-                )));
-            }
-            place => (place.clone(), Vec::new()),
+    /// The directory or bucket with its backups, newest first. `None` if the place is a single backup.
+    pub(super) async fn all(&self) -> Result<Option<(Location, Vec<String>)>, Failure> {
+        let Some(location) = Location::of(&self.place, &self.store)? else {
+            return Ok(None);
         };
+        let names = self.list().await?;
+        self.newest(&names)?;
+        Ok(Some((location, names)))
+    }
+
+    /// Says which backup is meant.
+    pub(super) async fn choose(&self) -> Result<Chosen, Failure> {
+        let place = &self.place;
+        if let Some(location) = Location::of(place, &self.store)? {
+            let names = location.names().await?;
+            let (newest, doubts) = self.newest(&names)?;
+            return Ok(Chosen {
+                place: location.place(newest),
+                doubts,
+                file: Some((location, newest.to_owned())),
+            });
+        }
+        if self.cluster.is_some() {
+            return Err(Failure::Usage(format!(
+                "--cluster requires a directory or s3://BUCKET/PREFIX, but {place} is neither"
+            )));
+        }
         Ok(Chosen {
-            place,
-            doubts,
-            store: &self.store,
+            place: place.clone(),
+            doubts: Vec::new(),
+            file: Location::around(place, &self.store)?,
         })
     }
 
@@ -160,24 +162,16 @@ impl Source {
     }
 }
 
-impl Chosen<'_> {
-    /// Opens the file, or fetches the object.
-    pub(super) async fn fetch(&self) -> Result<Found, Failure> {
-        let file: Box<dyn Read + Send> = match &self.place {
-            Place::Stream => Box::new(io::stdin()),
-            Place::Path(path) => Box::new(File::open(path).map_err(|error| local(path, &error))?),
-            Place::Bucket { name, key } => {
-                // A store gives up on a reader that waits until somebody has typed the passphrase.
-                let mut file = tempfile::tempfile().map_err(|error| scratch(&error))?;
-                Bucket::open(name, self.store)?.get(key, &mut file).await?;
-                file.rewind().map_err(|error| scratch(&error))?;
-                Box::new(file)
-            }
-        };
-        Ok(Found {
-            name: self.place.to_string().into(),
-            input: Box::new(BufReader::with_capacity(PIECE_BYTES, file)),
-        })
+impl Chosen {
+    /// Opens the file or the object, and returns its length if that is known. Blocks.
+    pub(super) fn read(&self, meter: &Meter) -> io::Result<(Input, Option<u64>)> {
+        match (&self.file, &self.place) {
+            (Some((location, name)), _) => location
+                .read(name, 0, meter)
+                .map(|(input, bytes)| (input, Some(bytes))),
+            (None, Place::Path(path)) => Ok((input(File::open(path)?, meter), None)),
+            (None, _) => Ok((input(io::stdin(), meter), None)),
+        }
     }
 }
 
@@ -199,7 +193,7 @@ pub(super) fn in_folder(folder: &str, name: &str) -> String {
     }
 }
 
-/// The failure for the file that a backup passes through on its way from or to a bucket.
+/// The failure for the file that a backup passes through on its way to a bucket.
 pub(super) fn scratch(error: &io::Error) -> Failure {
     Failure::refused(
         format!(

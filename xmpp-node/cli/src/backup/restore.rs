@@ -1,30 +1,35 @@
 //! `xmpp restore` begins a new cluster on an empty node, with everything in a backup.
 
 pub(super) mod ca;
+mod sending;
 
-use std::io::{self, Read as _};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use bytes::Bytes;
 use clap::Args;
-use tokio::sync::mpsc;
+use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
+use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_node_api::config::cluster_id_fault;
-use xmpp_node_api::status::NodeRole;
+use xmpp_node_api::status::{NodeRole, StoreBackend};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{step, told};
 
 use self::ca::Outcome;
+use self::sending::Ready;
 use super::place::Source;
+use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
-use super::{Open, PIECE_BYTES, Shown, local, open};
+use super::{Shown, Warning, blocking, chain, set};
 use crate::home::cluster_file::ClusterFile;
 use crate::home::node_file::NodeFile;
 use crate::target::Target;
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, prompt};
 
-/// How long a node may take to begin its cluster anew.
+/// How long a node may take to begin its cluster anew. It does not answer meanwhile, so a restore adds a second for each
+/// [`START_BYTES`] of the state, which the node writes and reads.
 const START: Duration = Duration::from_secs(60);
+const START_BYTES: u64 = 1 << 20;
 const LOOK: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
@@ -37,8 +42,17 @@ pub(crate) struct RestoreCommand {
     /// Keep this node's domain CA instead of restoring the CA from the backup, for example after its key was stolen.
     #[arg(long)]
     new_ca: bool,
+    /// Restore the store into PostgreSQL instead of SQLite. The file contains the connection URL of an empty database
+    /// [env: XMPP_RESTORE_POSTGRESQL_URL_FILE].
+    #[arg(long, value_name = "FILE")]
+    postgresql_url_file: Option<PathBuf>,
+    /// PEM file with the CA of the database server [env: XMPP_RESTORE_POSTGRESQL_CA_FILE].
+    #[arg(long, value_name = "FILE")]
+    postgresql_ca_file: Option<PathBuf>,
     #[command(flatten)]
     open: OpenWith,
+    #[command(flatten)]
+    progress: ProgressOption,
 }
 
 fn cluster_id(text: &str) -> Result<String, &'static str> {
@@ -46,6 +60,32 @@ fn cluster_id(text: &str) -> Result<String, &'static str> {
 }
 
 impl RestoreCommand {
+    /// The variables are for the operator, whose images may have a release without the options.
+    fn database(&self) -> Result<Option<RestoreDatabase>, Failure> {
+        let file = |given: &Option<PathBuf>, variable| {
+            given.clone().or_else(|| set(variable).map(PathBuf::from))
+        };
+        let ca = file(&self.postgresql_ca_file, "XMPP_RESTORE_POSTGRESQL_CA_FILE");
+        let Some(url) = file(
+            &self.postgresql_url_file,
+            "XMPP_RESTORE_POSTGRESQL_URL_FILE",
+        ) else {
+            return match ca {
+                Some(_) => Err(Failure::Usage(
+                    "--postgresql-ca-file requires --postgresql-url-file".to_owned(),
+                )),
+                None => Ok(None),
+            };
+        };
+        Ok(Some(RestoreDatabase {
+            postgresql: prompt::read_secret(&url)?,
+            ca: ca
+                .map(|it| prompt::read_text(&it))
+                .transpose()?
+                .map(|it| it.to_string()),
+        }))
+    }
+
     pub(crate) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         let mut has_own_ca = false;
         if let Some(home) = target.set_up() {
@@ -56,7 +96,7 @@ impl RestoreCommand {
             true => "add the other hosts with `xmpp invite`",
             false => "run `xmpp cluster join <address>` on the other nodes",
         });
-        let client = target.client()?;
+        let (client, database) = (target.client()?, self.database()?);
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {
             return Err(Failure::refused(
@@ -70,56 +110,42 @@ impl RestoreCommand {
             let problem = format!("{}: {}", self.source.place, doubt.problem);
             return Err(Failure::refused(problem, &doubt.fix));
         }
-        let Open {
-            name,
-            mut content,
-            contents,
-            mut line,
-        } = open(chosen.fetch().await?, &self.open)?;
+        let (place, meter) = (chosen.place.to_string(), Meter::new(self.progress, output));
+        let (with, counter) = (self.open, meter.clone());
+        let ready = blocking(move || Ready::open(chosen, &with, &counter)).await?;
+        let contents = ready.newest.contents.clone();
+        let parent = chain::parent(&ready.newest.head).cloned();
         step(format_args!(
             "the backup of {} was created at {} UTC",
             contents.label.domain,
             contents.label.made.shown()
         ));
-        if self.new_ca {
-            line = super::ca::replaced(&line, None).map_err(|error| local(&name, &error))?;
-        }
-        let (sender, pieces) = mpsc::channel(4);
-        let reading = tokio::task::spawn_blocking(move || -> io::Result<()> {
-            let mut piece = line;
-            while !piece.is_empty() {
-                if sender.blocking_send(Bytes::from(piece)).is_err() {
-                    // The node has refused it.
-                    return Ok(());
-                }
-                piece = vec![0; PIECE_BYTES];
-                let read = content.read(&mut piece)?;
-                piece.truncate(read);
-            }
-            Ok(())
+        let into = contents.store.map(|_| match database {
+            Some(_) => StoreBackend::Postgresql,
+            None => StoreBackend::Sqlite,
         });
-        let restored = told(
-            "restoring the backup",
-            client.restore(pieces, self.id.as_deref()),
-        )
-        .await;
-        // A damaged backup ends early, which the node only sees as a part that is missing.
-        let read = reading
-            .await
-            .map_err(io::Error::other)
-            .and_then(|read| read);
-        read.map_err(|error| local(&name, &error))?;
-        restored?;
-        let id = begun(&client).await?;
+        let used = database.as_ref().filter(|_| into.is_some());
+        let lines = first_lines(used, &ready.newest.line, self.new_ca)
+            .map_err(|error| Failure::Local(error.to_string()))?;
+        let state = ready
+            .send(lines, &client, self.id.as_deref(), meter)
+            .await?;
+        let id = begun_within(&client, START + Duration::from_secs(state / START_BYTES)).await?;
         let ca = match self.new_ca {
             true => Some(Outcome::Declined),
             false if contents.domain_ca.is_none() && !has_own_ca => None,
             false => Some(Outcome::of(contents.domain_ca.as_ref(), &client).await),
         };
-        let mut shown = Shown::of(contents);
-        shown.ca = ca;
+        let mut shown = Shown::of(contents).following(parent.as_ref());
+        (shown.ca, shown.restored_into) = (ca, into);
+        if database.is_some() && into.is_none() {
+            shown.warnings.push(Warning {
+                problem: "the backup has no store, so nothing was written to PostgreSQL".to_owned(),
+                fix: "to create the store there, run `xmpp store move postgresql`".to_owned(),
+            });
+        }
         shown.warnings.extend(ca.and_then(Outcome::warning));
-        shown.place = Some(chosen.place.to_string());
+        shown.place = Some(place);
         shown.report();
         let text = format!(
             "{}{}{}Success: this node is the first member of cluster {id}, restored from the backup; next, {next}\n",
@@ -131,8 +157,32 @@ impl RestoreCommand {
     }
 }
 
+/// What the node gets before the rows. Fields of later releases stay in the first line of the backup.
+fn first_lines(
+    database: Option<&RestoreDatabase>,
+    line: &[u8],
+    new_ca: bool,
+) -> serde_json::Result<Vec<u8>> {
+    let mut fields: Map<String, Value> = serde_json::from_slice(line)?;
+    // Together, the files of a chain are a full backup.
+    fields.remove("increment");
+    if new_ca {
+        fields.remove("domain_ca");
+    }
+    let lines = database
+        .map(serde_json::to_string)
+        .into_iter()
+        .chain([serde_json::to_string(&fields)]);
+    let text: serde_json::Result<String> = lines.map(|it| Ok(it? + "\n")).collect();
+    text.map(String::into_bytes)
+}
+
 /// Waits until the node leads a cluster of its own, and returns the cluster's id.
 pub(crate) async fn begun(client: &AdminClient) -> Result<String, Failure> {
+    begun_within(client, START).await
+}
+
+async fn begun_within(client: &AdminClient, limit: Duration) -> Result<String, Failure> {
     let leads = async {
         loop {
             if let Ok(status) = client.status().await
@@ -144,7 +194,7 @@ pub(crate) async fn begun(client: &AdminClient) -> Result<String, Failure> {
             sleep(LOOK).await;
         }
     };
-    let begun = told("waiting for the node to restart", timeout(START, leads)).await;
+    let begun = told("waiting for the node to restart", timeout(limit, leads)).await;
     begun.map_err(|_| {
         Failure::refused(
             "the node has not initialized the cluster yet",

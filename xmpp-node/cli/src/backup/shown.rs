@@ -2,6 +2,7 @@
 
 use bytesize::ByteSize;
 use serde::Serialize;
+use xmpp_backup::chain::Parent;
 use xmpp_files::pem;
 use xmpp_node::tls::fingerprint;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
@@ -22,6 +23,15 @@ pub(super) struct Shown {
     /// Where the backup is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) place: Option<String>,
+    /// The backup that an incremental backup continues.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parent: Option<String>,
+    /// Why `--incremental` has written a full backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) full_reason: Option<String>,
+    /// The database into which a restore has written the rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) restored_into: Option<StoreBackend>,
     /// What a restore has done with the domain CA.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) ca: Option<Outcome>,
@@ -59,6 +69,9 @@ impl Shown {
             label,
             inside: None,
             place: None,
+            parent: None,
+            full_reason: None,
+            restored_into: None,
             ca: None,
             removed: Vec::new(),
             warnings: Vec::new(),
@@ -83,6 +96,11 @@ impl Shown {
         }
     }
 
+    pub(super) fn following(mut self, parent: Option<&Parent>) -> Self {
+        self.parent = parent.map(|it| printable(&it.name));
+        self
+    }
+
     /// The line with the place, if that is known.
     pub(super) fn place_line(&self) -> String {
         let line = self.place.iter().map(|place| format!("Backup : {place}\n"));
@@ -104,6 +122,9 @@ impl Shown {
             printable(domain),
             printable(release)
         );
+        if let Some(kind) = self.kind() {
+            text += &format!("Type   : {kind}\n");
+        }
         if let Some(inside) = &self.inside {
             text += &format!(
                 "Cluster: {}\nBridges: {}\nUsers  : {}\nWaiting: {} stanza(s)\n",
@@ -142,12 +163,22 @@ impl Shown {
         }
     }
 
+    fn kind(&self) -> Option<String> {
+        let incremental = self
+            .parent
+            .as_ref()
+            .map(|it| format!("incremental, after {it}"));
+        incremental.or_else(|| Some(format!("full, because {}", self.full_reason.as_ref()?)))
+    }
+
     fn store(&self) -> Option<String> {
         let StoreContents { backend, bytes } = self.inside.as_ref()?.store?;
-        let note = match backend {
-            StoreBackend::Sqlite => "",
-            StoreBackend::Postgresql => {
-                ", which are restored into SQLite, never into that database"
+        let note = match (self.restored_into, backend) {
+            (Some(into), _) => format!(", restored into {into}"),
+            (None, StoreBackend::Sqlite) => String::new(),
+            (None, StoreBackend::Postgresql) => {
+                ", which are restored into an empty database or SQLite, never into that database"
+                    .to_owned()
             }
         };
         Some(format!(
@@ -167,6 +198,9 @@ impl Shown {
         }
         if let Some(store) = self.store() {
             line += &format!("; store: {store}");
+        }
+        if let Some(kind) = self.kind() {
+            line += &format!("; type: {kind}");
         }
         for warning in &self.warnings {
             line += &format!("; warning: {}", warning.problem);

@@ -257,7 +257,6 @@ async fn a_link_is_written_through_and_nothing_but_a_regular_file_is_replaced() 
         ("pipe", "not a regular file"),
         ("to-pipe", "not a regular file"),
         ("socket", "not a regular file"),
-        ("nas", "not a regular file"),
     ] {
         let refused = xmpp(&dir, &backup("", &at(place))).await;
         let refused = refused.expect_err(place).print(crate::Output::Text);
@@ -266,5 +265,43 @@ async fn a_link_is_written_through_and_nothing_but_a_regular_file_is_replaced() 
     let kind = |name| fs::symlink_metadata(at(name)).expect("there").file_type();
     assert!(kind("pipe").is_fifo() && kind("socket").is_socket());
     assert!(kind("dangling").is_symlink() && kind("to-pipe").is_symlink());
+    let made = text(&dir, &backup("", &at("nas"))).await;
+    assert!(
+        made.contains("xmpp-20261221T100001Z-c1.backup is complete"),
+        "{made}"
+    );
     assert!(at("nas").join(NEW).is_symlink());
+}
+
+#[tokio::test]
+async fn backups_of_one_second_do_not_overwrite_each_other() {
+    let (dir, _) = node().await;
+    let folder = dir.path().join("backups");
+    fs::create_dir(&folder).expect("created");
+    let line = backup("", &folder);
+    tokio::join!(text(&dir, &line), text(&dir, &line), text(&dir, &line));
+    assert_eq!(fs::read_dir(&folder).expect("listed").count(), 3);
+}
+
+#[tokio::test]
+async fn a_cluster_below_level_6_gets_full_backups_that_its_release_can_read() {
+    let (dir, _) = node().await;
+    let made = text(&dir, &backup(" --incremental", dir.path())).await;
+    assert!(
+        made.contains("Type   : full, because incremental backups need cluster level 6"),
+        "{made}"
+    );
+    assert!(
+        fs::read(dir.path().join(NEW))
+            .expect("there")
+            .starts_with(b"xmpp-backup 1\n")
+    );
+    for (options, why) in [
+        (" --incremental", "requires a directory"),
+        (" --full-every 3", "requires --incremental"),
+    ] {
+        let refused = xmpp(&dir, &backup(options, &dir.path().join("file"))).await;
+        let refused = refused.expect_err(why).print(crate::Output::Text);
+        assert!(refused.contains(why), "{refused}");
+    }
 }

@@ -9,13 +9,18 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 use xmpp_node_client::text::capacity_text;
 
-use super::dated;
-use super::place::names;
+use super::dated::{self, Dated};
+use super::location::files;
 
 /// Reports the volume of a folder, and warns if the backups will not fit. Nothing here makes a backup fail.
-pub(super) async fn report(client: &AdminClient, folder: &Path, keep: usize) {
+pub(super) async fn report(
+    client: &AdminClient,
+    folder: &Path,
+    keep: usize,
+    full_every_days: Option<u16>,
+) {
     let cluster = client.status().await.ok().and_then(|it| it.cluster_id);
-    let Some(volume) = cluster.and_then(|it| measure(folder, &it, keep)) else {
+    let Some(volume) = cluster.and_then(|it| measure(folder, &it, keep, full_every_days)) else {
         return;
     };
     if volume.used > volume.limit {
@@ -34,26 +39,59 @@ pub(super) async fn report(client: &AdminClient, folder: &Path, keep: usize) {
 }
 
 /// `None` if the folder has no backup of the cluster, or cannot be read.
-fn measure(folder: &Path, cluster: &str, keep: usize) -> Option<Capacity> {
-    let names = names(folder).ok()?;
-    let own = dated::newest_first(&names).into_iter();
-    let sizes: Vec<u64> = own
-        .filter(|it| it.cluster == cluster)
-        .filter_map(|it| folder.join(it.name).metadata().ok())
-        .filter(|it| it.is_file())
-        .map(|it| it.len())
+fn measure(
+    folder: &Path,
+    cluster: &str,
+    keep: usize,
+    full_every_days: Option<u16>,
+) -> Option<Capacity> {
+    let names = files(folder).ok()?;
+    let size = |it: &Dated<'_>| {
+        Some((
+            folder.join(it.name).metadata().ok()?.len(),
+            it.parent.is_some(),
+        ))
+    };
+    let sizes: Vec<_> = dated::own(&names, cluster)
+        .iter()
+        .filter_map(size)
         .collect();
     // Some network file systems report no size at all.
     let disk = rustix::fs::statvfs(folder).ok();
     let disk = disk.filter(|it| it.f_blocks > 0)?;
-    capacity(&sizes, disk.f_bavail.saturating_mul(disk.f_frsize), keep)
+    capacity(
+        &sizes,
+        disk.f_bavail.saturating_mul(disk.f_frsize),
+        keep,
+        full_every_days,
+    )
 }
 
-/// `sizes` begin with the newest backup. A new backup is complete before the oldest is removed, so one more than `keep` must fit.
-fn capacity(sizes: &[u64], free: u64, keep: usize) -> Option<Capacity> {
-    let needed = sizes.first()?.saturating_mul(keep as u64 + 1);
-    let available = sizes.iter().fold(free, |sum, it| sum.saturating_add(*it));
-    Some(Capacity::new(Resource::Backups, needed, available))
+/// `sizes` begin with the newest backup, and say whether each is incremental. A new backup is complete before the oldest is removed, so
+/// one more than `keep` must fit. Chains are assumed to be nightly, and the oldest one stays whole.
+fn capacity(
+    sizes: &[(u64, bool)],
+    free: u64,
+    keep: usize,
+    full_every_days: Option<u16>,
+) -> Option<Capacity> {
+    let newest = |is_incremental| {
+        sizes
+            .iter()
+            .find(|it| it.1 == is_incremental)
+            .map(|it| it.0)
+    };
+    let (keep, chain) = (keep as u64, u64::from(full_every_days.unwrap_or(1)));
+    let full = newest(false)?.saturating_mul(keep.div_ceil(chain) + 1);
+    let increments = newest(true)
+        .unwrap_or(0)
+        .saturating_mul((keep.div_ceil(chain) + 1) * (chain - 1));
+    let available = sizes.iter().fold(free, |sum, it| sum.saturating_add(it.0));
+    Some(Capacity::new(
+        Resource::Backups,
+        full.saturating_add(increments),
+        available,
+    ))
 }
 
 #[cfg(test)]
@@ -62,9 +100,16 @@ mod tests {
 
     #[test]
     fn the_first_backup_shows_whether_all_will_fit() {
-        let of = |sizes, free| capacity(sizes, free, 14).map(|it| (it.used, it.limit));
-        assert_eq!(of(&[], 2000), None);
-        assert_eq!(of(&[140], 1860), Some((2100, 2000)));
-        assert_eq!(of(&[100, 90, 80], 1730), Some((1500, 2000)));
+        let of = |sizes, free, days| capacity(sizes, free, 14, days).map(|it| (it.used, it.limit));
+        assert_eq!(of(&[], 2000, None), None);
+        assert_eq!(of(&[(140, false)], 1860, None), Some((2100, 2000)));
+        assert_eq!(
+            of(&[(100, false), (90, false), (80, false)], 1730, None),
+            Some((1500, 2000))
+        );
+        assert_eq!(
+            of(&[(2, true), (100, false)], 1898, Some(7)),
+            Some((336, 2000))
+        );
     }
 }

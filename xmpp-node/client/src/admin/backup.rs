@@ -36,12 +36,14 @@ impl Body for Outgoing {
 }
 
 impl AdminClient {
-    /// Asks for a backup, and gives each piece of it to `take`. The backup is complete if this succeeds.
+    /// Asks for a backup, and gives each piece of it to `take`. The backup is complete if this succeeds. `after` asks for an
+    /// incremental backup: it is the position of the previous one, or empty for the first.
     ///
     /// # Errors
     /// [`ClientError`], and any error of `take`.
     pub async fn backup<E: From<ClientError>>(
         &self,
+        after: Option<&str>,
         mut take: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
         let read = async |mut body: Incoming| {
@@ -56,7 +58,11 @@ impl AdminClient {
                 }
             }
         };
-        self.post("/v1/backup", Empty::new(), read).await
+        let path = match after {
+            Some(position) => &format!("/v1/backup?after={position}"),
+            None => "/v1/backup",
+        };
+        self.post(path, Empty::new(), read).await
     }
 
     /// Sends a backup to an empty node. Its pieces come from `pieces`, and it is complete when the channel ends. The new

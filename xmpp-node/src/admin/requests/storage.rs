@@ -35,8 +35,11 @@ impl Node {
     }
 
     /// Makes a backup, which notes its time once it is written.
-    pub(super) async fn noted_backup(&self) -> Result<WriteBackup, AdminError> {
-        let write = self.backup().await?;
+    pub(super) async fn noted_backup(
+        &self,
+        after: Option<String>,
+    ) -> Result<WriteBackup, AdminError> {
+        let write = self.backup(after).await?;
         let cluster = self.streams.applied.router().cluster().to_owned();
         let (file, made) = (self.settings.dir.join(Self::LAST_BACKUP), Timestamp::now());
         Ok(Box::new(move |out: &mut dyn Write| {

@@ -2,16 +2,15 @@
 //!
 //! Here the node seals the backup, which takes a second and 256 MiB of memory. It makes one backup at a time.
 
-use std::io::{self, Write};
+use std::io::Write;
 
 use axum::http::header;
 use axum::response::IntoResponse as _;
 use axum::routing::get;
 use maud::html;
-use xmpp_backup::age::{Lock, Sealer, seal};
-use xmpp_backup::write_label;
+use xmpp_backup::Writer;
+use xmpp_backup::age::Lock;
 use xmpp_node_api::admin::{AdminError, call};
-use xmpp_node_api::backup::Contents;
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{card, csrf, when, with_commands};
 
@@ -66,20 +65,11 @@ async fn sealed(admin: &Admin, form: &Form) -> Result<WriteBackup, AdminError> {
         return Err(invalid("passphrase", "must have at least 8 characters"));
     }
     let lock = Lock::Passphrase(form.typed_twice("passphrase")?.expose().to_owned().into());
-    let write = backup::begin(&*admin.control, &admin.caller()).await?;
+    let write = backup::begin(&*admin.control, &admin.caller(), None).await?;
     Ok(Box::new(move |out: &mut dyn Write| {
-        let mut sealing = Sealing {
-            lock,
-            first_line: Vec::new(),
-            plain: Some(out),
-            sealer: None,
-        };
-        write(&mut sealing)?;
-        sealing
-            .sealer
-            .ok_or(io::ErrorKind::UnexpectedEof)?
-            .finish()?
-            .flush()
+        let mut file = Writer::new(out, &lock, None);
+        write(&mut file)?;
+        file.finish().map(drop)
     }))
 }
 
@@ -106,35 +96,4 @@ fn file_name(made: Timestamp, cluster: &str) -> String {
         "xmpp-{}Z-{cluster}.backup",
         time.split('.').next().unwrap_or_default()
     )
-}
-
-/// Seals what a node writes. It waits for the first line, since the label in front of the sealed part comes from that.
-struct Sealing<W: Write> {
-    lock: Lock,
-    first_line: Vec<u8>,
-    plain: Option<W>,
-    sealer: Option<Sealer<W>>,
-}
-
-impl<W: Write> Write for Sealing<W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if let Some(sealer) = &mut self.sealer {
-            return sealer.write(bytes);
-        }
-        let end = bytes.iter().position(|it| *it == b'\n');
-        let taken = end.map_or(bytes.len(), |at| at + 1);
-        self.first_line.extend_from_slice(&bytes[..taken]);
-        if let Some(mut out) = self.plain.take_if(|_| end.is_some()) {
-            let contents: Contents = serde_json::from_slice(&self.first_line)?;
-            write_label(&mut out, &contents.label)?;
-            self.sealer
-                .insert(seal(out, &self.lock)?)
-                .write_all(&self.first_line)?;
-        }
-        Ok(taken)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.sealer.as_mut().map_or(Ok(()), Write::flush)
-    }
 }

@@ -71,7 +71,13 @@ async fn head(client: &Client, lock: &str) -> Result<Head, Fault> {
     }
     let is_upgraded = version == schema::VERSION;
     if is_upgraded && !row.try_get::<_, bool>("has_upgrade")? {
-        return Err(schema::incomplete().into());
+        // The statement may have waited for the upgrade. Then it sees the new row, but the old catalog.
+        let again = client
+            .query_typed_one(schema::HAS_UPGRADE_UNCACHED, &[])
+            .await?;
+        if !again.try_get::<_, bool>(0)? {
+            return Err(schema::incomplete().into());
+        }
     }
     // A dump that was loaded into existing tables has brought its rows, but not its owner.
     let any_row = "SELECT number FROM xmpp_rows ORDER BY number LIMIT 1";

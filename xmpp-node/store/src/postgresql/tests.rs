@@ -175,6 +175,30 @@ fn serves_one_history_of_one_cluster() {
 }
 
 #[test]
+fn a_write_that_has_waited_for_the_upgrade_succeeds() {
+    let mut server = Running::start();
+    let url = server.url();
+    let sql = |text: &str| server.run("psql", &[&url, "--command", text]);
+    let database = open(&url, "one", &[(7, 0)]);
+    append(&database, [put(1, 5, 1, "text")]);
+    let until = |lock: &str| {
+        format!(
+            "DO $$ BEGIN FOR i IN 1..3000 LOOP EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE {lock}); PERFORM pg_sleep(0.01); END LOOP; END $$"
+        )
+    };
+    std::thread::scope(|scope| {
+        let upgrade = format!(
+            "{}; SELECT pg_advisory_xact_lock(1); {}",
+            schema::UPGRADE,
+            until("NOT granted")
+        );
+        scope.spawn(move || sql(&upgrade));
+        sql(&until("locktype = 'advisory'"));
+        assert_eq!(database.write(&batch(1, [put(1, 6, 1, "more")])), Ok(2));
+    });
+}
+
+#[test]
 fn a_database_is_left_alone_until_its_restore_has_ended() {
     let mut server = Running::start();
     let url = server.url();

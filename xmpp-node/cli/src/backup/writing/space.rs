@@ -1,7 +1,7 @@
 //! Frees space in a folder that cannot take one more backup.
 //!
 //! Only those backups go early that `--keep` would remove after the new one, and only while a newer one stays that begins as a backup
-//! does. So a backup that then fails never leaves the folder without one.
+//! does. So a backup that then fails never leaves the folder without one. A chain goes only if no backup that stays needs it.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader};
@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use tokio::time::sleep;
-use xmpp_backup::age::Header;
-use xmpp_backup::read_label;
+use xmpp_backup::Locked;
 use xmpp_node_api::admin::ErrorCode;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::ClientError;
 
 use crate::Failure;
-use crate::backup::{dated, local, place};
+use crate::backup::location::files;
+use crate::backup::{dated, local};
 
 /// How long a node may take to notice that a backup was broken off: so many times [`BUSY_PERIOD`].
 const BUSY_RETRIES: u32 = 40;
@@ -79,7 +79,7 @@ impl Folder<'_> {
         let names = files(self.path).unwrap_or_default();
         let newest = dated::made_by(&names, self.cluster, Timestamp::now())
             .first()
-            .map(|it| self.size(it));
+            .map(|it| self.size(it.name));
         let free = rustix::fs::statvfs(self.path).map(|it| it.f_bavail.saturating_mul(it.f_frsize));
         newest
             .zip(free.ok())
@@ -90,17 +90,14 @@ impl Folder<'_> {
     fn free(&self, removed: &mut Vec<String>) -> Result<(), Failure> {
         let names = files(self.path).map_err(|error| local(self.path, &error))?;
         let own = dated::made_by(&names, self.cluster, Timestamp::now());
-        let Some(readable) = own.iter().position(|name| self.is_readable(name)) else {
+        let Some(readable) = own.iter().position(|it| self.is_readable(it.name)) else {
             return Ok(());
         };
-        for name in own
-            .iter()
-            .skip(self.keep.saturating_sub(1).max(readable + 1))
-            .rev()
-        {
+        let old = own.get(self.keep.saturating_sub(1).max(readable + 1)..);
+        for name in dated::removable(&dated::own(&names, self.cluster), old.unwrap_or_default()) {
             let path = self.path.join(name);
             fs::remove_file(&path).map_err(|error| local(&path, &error))?;
-            removed.push((*name).to_owned());
+            removed.push(name.to_owned());
         }
         Ok(())
     }
@@ -128,6 +125,9 @@ impl Folder<'_> {
             );
         }
         let fix = match own.len() {
+            _ if own.iter().any(|it| it.parent.is_some()) => {
+                "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes): the volume must hold at least two chains".to_owned()
+            }
             0 | 1 => {
                 "enlarge the volume, or free up space: the volume must hold two backups".to_owned()
             }
@@ -144,10 +144,8 @@ impl Folder<'_> {
 
     /// Only the key could show more.
     fn is_readable(&self, name: &str) -> bool {
-        File::open(self.path.join(name)).is_ok_and(|file| {
-            let mut input = BufReader::new(file);
-            read_label(&mut input).is_ok() && Header::read(&mut input).is_ok()
-        })
+        File::open(self.path.join(name))
+            .is_ok_and(|file| Locked::read(Box::new(BufReader::new(file))).is_ok())
     }
 }
 
@@ -181,13 +179,6 @@ pub(super) async fn making_space<T>(
             *it.failure
         }
     })
-}
-
-/// The names of the regular files in a folder. Anything else is no backup, and must not count as one of those that are kept.
-pub(super) fn files(folder: &Path) -> io::Result<Vec<String>> {
-    let mut names = place::names(folder)?;
-    names.retain(|name| folder.join(name).is_file());
-    Ok(names)
 }
 
 #[cfg(test)]

@@ -1,0 +1,224 @@
+"""Incremental backups of real clusters: what they write, when a chain ends, what `backup verify` finds, and what a restore brings back."""
+
+import base64
+import json
+import random
+import shutil
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from harness import Node, eventually, wait_until
+from postgres import postgres
+from test_embedded_store import StoreCluster, archive, aside, configured, say
+from test_postgresql import arrive, move, rows
+from test_store import BUCKET, mock
+from test_store import xmpp as with_bucket
+
+pytestmark = pytest.mark.harms
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[StoreCluster]:
+    with configured() as made:
+        first = made.form("original").nodes[0]
+        first.ask("set_chat", {})
+        (made.directory / "recipient").write_text(first.xmpp("backup", "key", made.directory / "key")["recipient"])
+        yield made
+
+
+def backup(cluster: StoreCluster, place: Path, *options: object, at: int = 0) -> dict:
+    recipient = (cluster.directory / "recipient").read_text()
+    return cluster.nodes[at].xmpp("backup", "--incremental", "--recipient", recipient, *options, place)
+
+
+def name(made: dict) -> str:
+    return made["place"].rsplit("/", 1)[1]
+
+
+def verify(host: Node, *arguments: object) -> list[str]:
+    """The status of each backup, the oldest first."""
+    done = host.run(host.binaries / "xmpp", "-o", "json", "backup", "verify", *arguments)
+    found = [it["status"] for it in json.loads(done.stdout)["backups"].values()]
+    assert done.returncode == (set(found) != {"ok"}), done
+    return found
+
+
+def texts(count: int) -> list[str]:
+    return [base64.b64encode(random.randbytes(3000)).decode() for _ in range(count)]
+
+
+async def chat(cluster: StoreCluster, users: list[str], bodies: list[str]) -> None:
+    await say(await cluster.login(users[0], cluster.nodes[0]), users[1], bodies)
+    await aside(cluster.drain)
+
+
+async def test_any_member_continues_a_chain_and_its_restore_has_no_erased_data(cluster: StoreCluster, tmp_path: Path) -> None:
+    users, leavers, sent = cluster.users(), cluster.users(), texts(202)
+    await chat(cluster, leavers, ["unforgettable"] * 5)
+    await chat(cluster, users, sent[:200])
+    full = await aside(backup, cluster, tmp_path)
+    await chat(cluster, users, sent[200:])
+    second = await aside(lambda: backup(cluster, tmp_path, at=1))
+    assert "no previous backup" in full["full_reason"] and second["parent"] == name(full)
+    assert Path(second["place"]).stat().st_size <= 0.03 * Path(full["place"]).stat().st_size
+    for user in leavers:
+        cluster.nodes[0].ask("remove_user", {"name": user})
+    await aside(cluster.drain)
+    third = await aside(lambda: backup(cluster, tmp_path, "--keep", 1, at=2))
+    assert third["parent"] == name(second) and "removed" not in third
+    key = cluster.directory / "key"
+    assert verify(cluster.nodes[0], tmp_path, "--identity", key) == ["ok"] * 3
+
+    with configured(1) as twin:
+        (host,) = twin.nodes
+        await aside(host.start)
+        done = await aside(host.run, host.binaries / "xmpp", "--socket", host.socket, "restore", tmp_path, "--identity", key, "--progress")
+        assert done.returncode == 0 and "restoring the backup: " in done.stderr, done
+        assert await archive(await twin.login(users[1], host)) == sent
+        assert not {it.partition("@")[0] for it in leavers} & {it["name"] for it in host.xmpp("user", "list")}
+        await eventually(lambda: not twin.with_text("unforgettable"), "the erased text is in no file")
+        # A restored cluster begins a chain of its own, and leaves that of its original alone.
+        own = host.xmpp("backup", "--incremental", "--keep", 1, "--recipient", (cluster.directory / "recipient").read_text(), tmp_path)
+        assert "parent" not in own and len(list(tmp_path.iterdir())) == 4
+
+
+@pytest.mark.parametrize("harm", ["missing", "changed", "truncated"])
+def test_a_broken_chain_is_named_refused_and_replaced(cluster: StoreCluster, tmp_path: Path, harm: str) -> None:
+    made = [backup(cluster, tmp_path) for _ in range(3)]
+    middle, host, key = Path(made[1]["place"]), cluster.nodes[0], cluster.directory / "key"
+    content = bytearray(middle.read_bytes())
+    content[-200] ^= 1
+    middle.write_bytes(content if harm == "changed" else content[:-200])
+    if harm == "missing":
+        middle.unlink()
+    expected = ["ok", "missing" if harm == "missing" else "damaged", "broken_chain"]
+    assert verify(host, tmp_path) == verify(host, tmp_path, "--identity", key) == expected
+    assert verify(host, made[2]["place"])[-2:] == expected[1:] and verify(host, made[0]["place"]) == ["ok"]
+    with configured(1) as twin:
+        (empty,) = twin.nodes
+        empty.start()
+        with pytest.raises(ValueError, match=f"cannot be used: {middle.name}"):
+            empty.printed(f"restore {tmp_path} --identity {key}")
+        empty.printed(f"restore {made[0]['place']} --identity {key}")
+    new = backup(cluster, tmp_path, "--keep", 1)
+    assert "parent" not in new and middle.name in new["warnings"][0]["problem"]
+    assert [it.name for it in tmp_path.iterdir()] == [name(new)]
+
+
+def test_another_key_or_passphrase_begins_a_new_chain(cluster: StoreCluster, tmp_path: Path) -> None:
+    host = cluster.nodes[0]
+    other = host.xmpp("backup", "key", tmp_path / "other.key")["recipient"]
+    backup(cluster, tmp_path)
+    assert "another key" in backup(cluster, tmp_path, "--recipient", other)["full_reason"]
+    made = [host.xmpp("backup", "--incremental", "--passphrase-file", "-", tmp_path, given=it) for it in ("one", "one", "two")]
+    assert ["parent" in it for it in made] == [False, True, False]
+    assert verify(host, tmp_path, "--identity", tmp_path / "other.key") == ["unchecked", "ok", *["unchecked"] * 3]
+
+
+def test_simultaneous_backups_replace_none_and_form_whole_chains(cluster: StoreCluster, tmp_path: Path) -> None:
+    with ThreadPoolExecutor() as pool:
+        made = [it for _ in range(2) for it in pool.map(lambda at: name(backup(cluster, tmp_path, at=at)), range(3))]
+    assert sorted(made) == sorted(it.name for it in tmp_path.iterdir())
+    assert verify(cluster.nodes[0], tmp_path, "--identity", cluster.directory / "key") == ["ok"] * 6
+
+
+def test_a_single_file_is_verified_with_its_key(cluster: StoreCluster, tmp_path: Path) -> None:
+    host, file, key = cluster.nodes[0], tmp_path / "backup", cluster.directory / "key"
+    host.xmpp("backup", "--recipient", (cluster.directory / "recipient").read_text(), file)
+    assert verify(host, file, "--identity", key) == ["ok"]
+    file.write_bytes(file.read_bytes()[:-1])
+    assert verify(host, file, "--identity", key) == ["damaged"]
+
+
+async def test_a_chain_in_a_bucket_is_restored_over_connections_that_break(cluster: StoreCluster, tmp_path: Path) -> None:
+    users, sent, objects, place = cluster.users(), [], {}, f"s3://{BUCKET}/xmpp"
+    line = f"backup --incremental --recipient {(cluster.directory / 'recipient').read_text()} {place}"
+    opened = f"{place} --identity {cluster.directory / 'key'}"
+    with mock(tmp_path, objects=objects, longest=100_000) as store, configured(1) as twin:
+        for count in range(3):
+            sent += texts(20)
+            await chat(cluster, users, sent[-20:])
+            code, made = await aside(with_bucket, cluster, line, store)
+            assert (code, "parent" in made) == (0, count > 0), made
+        await aside(twin.nodes[0].start)
+        code, said = await aside(with_bucket, twin, f"restore {opened}", store)
+        assert code == 0 and await archive(await twin.login(users[1], twin.nodes[0])) == sent, said
+        del objects[min(objects)]
+        code, said = await aside(with_bucket, cluster, f"backup verify {opened}", store)
+        assert (code, [it["status"] for it in said["backups"].values()]) == (1, ["missing", "broken_chain", "broken_chain"]), said
+
+
+async def test_a_rollback_of_all_directories_begins_a_new_chain(cluster: StoreCluster, tmp_path: Path) -> None:
+    with configured(1) as alone:
+        (host,) = (await aside(alone.form)).nodes
+        shutil.copy(cluster.directory / "recipient", alone.directory)
+        host.ask("set_chat", {})
+        users, data = alone.users(), host.directory / "data"
+        await aside(host.stop)
+        shutil.copytree(data, tmp_path / "copy", ignore=shutil.ignore_patterns("*.sock"))
+        for reason in "no previous backup", "lost records":
+            host.forget()
+            shutil.copytree(tmp_path / "copy", data)
+            await aside(host.start)
+            await aside(alone.settled)
+            await chat(alone, users, texts(3))
+            assert reason in (await aside(backup, alone, tmp_path))["full_reason"]
+            await aside(host.stop)
+
+
+async def test_a_moved_store_begins_a_new_chain_which_is_restored_into_postgresql(cluster: StoreCluster, tmp_path: Path) -> None:
+    users = cluster.users()
+    await chat(cluster, users, ["in SQLite"])
+    await aside(backup, cluster, tmp_path)
+    with postgres(cluster.port + 10) as server, configured(2) as twin:
+        original, empty = server.create("chat"), server.create("restored")
+        await aside(move, cluster, server)
+        await aside(arrive, cluster, "postgresql")
+        assert "moved" in (await aside(backup, cluster, tmp_path))["full_reason"]
+        await say(await cluster.login(users[0], cluster.nodes[0]), users[1], ["in PostgreSQL"])
+        last = await aside(backup, cluster, tmp_path)
+        assert "parent" in last
+        before = await rows(await cluster.login(users[1], cluster.nodes[0]))
+
+        first, second = twin.nodes
+
+        def restore(url: str) -> dict:
+            database = ["--postgresql-url-file", "-", "--postgresql-ca-file", server.authority.certificate]
+            return first.xmpp("restore", last["place"], "--identity", cluster.directory / "key", *database, given=url)
+
+        for host in first, second:
+            await aside(host.start)
+        with pytest.raises(ValueError, match="contains the store of cluster original"):
+            await aside(restore, original)
+        # A restore that fails after its first rows leaves the database empty.
+        whole = Path(last["place"]).with_name(last["parent"])
+        content = whole.read_bytes()
+        whole.write_bytes(content[: len(content) * 9 // 10])
+        with pytest.raises(ValueError, match="truncated"):
+            await aside(restore, empty)
+        whole.write_bytes(content)
+        assert (await aside(restore, empty))["restored_into"] == "postgresql"
+        assert not list((first.directory / "data").rglob("store.sqlite"))
+        # The operator repeats its settings, which must not begin a move.
+        await aside(move, twin, server, "restored")
+        assert "moving" not in first.status()["store"]
+        await say(await twin.login(users[0], first), users[1], ["only in the twin"])
+        await aside(second.join, first)
+        await aside(arrive, twin, "postgresql")
+        *found, (_, new) = await rows(await twin.login(users[1], second))
+        assert (found, new) == (before, "only in the twin")
+        assert await rows(await cluster.login(users[1], cluster.nodes[0])) == before
+        await aside(move, cluster, None)
+        await aside(arrive, cluster, "sqlite")
+
+
+def test_a_recovery_begins_a_new_chain(cluster: StoreCluster, tmp_path: Path) -> None:
+    backup(cluster, tmp_path)
+    survivor, *lost = cluster.nodes
+    for host in lost:
+        host.kill()
+    wait_until(lambda: survivor.printed("cluster recover --yes"), "the survivor continues alone", 30)
+    assert "recovered" in backup(cluster, tmp_path)["full_reason"]
+    assert "parent" in backup(cluster, tmp_path)

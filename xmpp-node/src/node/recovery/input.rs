@@ -1,0 +1,92 @@
+//! Reads the body of a restore request. The calls block, except for [`reading`].
+
+use std::io::{self, BufRead, Read};
+
+use xmpp_core::modules::store::journal;
+use xmpp_core::router::{Level, Newer, Router};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::backup::{Contents, MAX_DATABASE_LINE_BYTES, MAX_LINE_BYTES, RestoreDatabase};
+
+use crate::security::sealing::SealingKey;
+use crate::store::backup::Destination;
+
+/// Reads a part of a backup on a thread.
+pub(super) async fn reading<T: Send + 'static>(
+    read: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, AdminError> {
+    let read = tokio::task::spawn_blocking(read).await;
+    read.map_err(io::Error::other).flatten().map_err(|error| {
+        let error = match error.downcast::<AdminError>() {
+            Ok(refusal) => return refusal,
+            Err(error) => error,
+        };
+        let newer = error.get_ref().is_some_and(|inner| inner.is::<Newer>());
+        let code = if newer {
+            ErrorCode::Conflict
+        } else {
+            ErrorCode::Invalid
+        };
+        AdminError::new(code, format!("the backup cannot be restored: {error}"))
+    })
+}
+
+fn invalid(text: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, text)
+}
+
+/// Reads the database for the rows, if the request names one, and the first line of the backup.
+pub(super) fn first_lines(
+    input: &mut dyn BufRead,
+) -> io::Result<(Option<RestoreDatabase>, Contents)> {
+    let mut next = |most: usize| {
+        let mut line = Vec::new();
+        let read = (&mut *input).take(most as u64).read_until(b'\n', &mut line);
+        read.map(|_| line)
+    };
+    let first = next(MAX_DATABASE_LINE_BYTES)?;
+    let database = serde_json::from_slice(&first).ok();
+    let line = match database {
+        Some(_) => next(MAX_LINE_BYTES)?,
+        None => first,
+    };
+    let contents: Contents =
+        serde_json::from_slice(&line).map_err(|_| invalid("its header line is invalid"))?;
+    // A newer level may come with a state that this build cannot even begin to read.
+    Level(contents.label.level)
+        .supported()
+        .map_err(|newer| io::Error::new(io::ErrorKind::InvalidData, newer))?;
+    sealing_key(&contents)?;
+    if contents.increment.as_ref().is_some_and(|it| it.continues) {
+        return Err(invalid(
+            "it is incremental, and needs the backups before it",
+        ));
+    }
+    Ok((database, contents))
+}
+
+/// Reads the rows, if there are any, into a store for the new cluster, and then the state.
+pub(super) fn rest(
+    input: &mut dyn Read,
+    contents: &mut Contents,
+    destination: &Destination,
+    cluster: &str,
+) -> io::Result<Router> {
+    let mut cursor = 0;
+    if contents.store.is_some() {
+        (cursor, contents.applied) = destination.load(input, cluster)?;
+    }
+    let mut router = Router::read_snapshot(input)?;
+    if !(journal(&router).trimmed()..=journal(&router).last()).contains(&cursor) {
+        return Err(invalid("its store does not match its replicated state"));
+    }
+    router.set_store_backend(destination.commit()?);
+    Ok(router)
+}
+
+pub(super) fn sealing_key(contents: &Contents) -> io::Result<SealingKey> {
+    let pairs = contents.sealing_key.expose().as_bytes().chunks(2);
+    let bytes = pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok());
+    let key = bytes.collect::<Option<Vec<u8>>>();
+    key.and_then(|it| SealingKey::new(&it).ok())
+        .ok_or_else(|| invalid("its sealing key is invalid"))
+}

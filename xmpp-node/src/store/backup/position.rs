@@ -1,0 +1,172 @@
+//! Decides whether a backup can omit the rows that an earlier one has.
+//!
+//! Records are numbered alike on all members, so any member can continue after a number. That is right only while the numbers mean the
+//! same records. A [`Position`] therefore names the cluster, its recoveries and its database. It also has checksums of the last records,
+//! since an accepted gap and a rollback of all data directories leave no trace in the state.
+//!
+//! A position is stored in clear, so its checksums are keyed.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use xmpp_core::modules::store::journal;
+use xmpp_core::router::Router;
+use xmpp_node_api::backup::Increment;
+
+use crate::security::sealing::SealingKey;
+use crate::store::Store;
+use crate::store::backend::Backend;
+
+/// How many numbers before a position are compared.
+const COMPARED: u64 = 64;
+/// A recovery skips 2^32 record numbers.
+const RECOVERY_BITS: u32 = 32;
+
+/// A place in the history of a store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Position {
+    cluster: u64,
+    recoveries: u64,
+    database: u64,
+    /// The backup has all records up to this one, and may have more.
+    through: u64,
+    records: Checksums,
+}
+
+/// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and its checksum.
+type Checksums = Vec<(u8, u32)>;
+
+impl Position {
+    /// The position of a state, still without its records.
+    pub(crate) fn of(router: &Router, key: &SealingKey) -> Self {
+        let database = journal(router).settings().map(|it| {
+            let backend = Backend::decode(&it.backend);
+            (it.key, backend.present.server().map(|it| it.epochs.clone()))
+        });
+        Self {
+            cluster: checksum(key, &router.cluster()),
+            recoveries: journal(router).last() >> RECOVERY_BITS,
+            database: checksum(key, &database),
+            through: journal(router).trimmed(),
+            records: Vec::new(),
+        }
+    }
+
+    fn decode(text: &str) -> Option<Self> {
+        postcard::from_bytes(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
+    }
+
+    fn encode(&self) -> String {
+        URL_SAFE_NO_PAD.encode(postcard::to_stdvec(self).expect("a vector takes any length"))
+    }
+
+    /// Why a backup at `now` cannot continue after this position. `stored` is what the store now has in place of its records.
+    fn obstacle(&self, now: &Self, stored: &Checksums) -> Option<&'static str> {
+        let found =
+            |(place, sum): &(u8, u32)| Some(stored.iter().find(|it| it.0 == *place)?.1 == *sum);
+        // Erased rows are missing too, so one equal record must suffice.
+        let equal: Vec<bool> = self.records.iter().filter_map(found).collect();
+        if self.cluster != now.cluster {
+            Some("the previous backup is from another cluster")
+        } else if self.recoveries != now.recoveries {
+            Some("the cluster was recovered after the previous backup")
+        } else if self.database != now.database {
+            Some("the store was created or moved after the previous backup")
+        } else if self.through > now.through || equal.contains(&false) {
+            Some("the store has lost records that the previous backup contains")
+        } else if equal.is_empty() && !self.records.is_empty() {
+            Some("the last records of the previous backup are no longer in the store")
+        } else {
+            None
+        }
+    }
+}
+
+impl Store {
+    /// Answers a request to continue after a position, which is empty for the first backup of a chain. Also returns the number after which
+    /// the rows begin. `None` if no member provides the records.
+    pub(crate) async fn increment(
+        &self,
+        mut now: Position,
+        key: &SealingKey,
+        after: &str,
+    ) -> Option<(Increment, u64)> {
+        now.records = self.checksums(key, now.through).await?;
+        let (cursor, reason) = match Position::decode(after) {
+            None if after.is_empty() => (None, None),
+            None => (None, Some("the position of the previous backup is invalid")),
+            Some(old) => {
+                let stored = self.checksums(key, old.through.min(now.through)).await?;
+                let obstacle = old.obstacle(&now, &stored);
+                (obstacle.is_none().then_some(old.through), obstacle)
+            }
+        };
+        let increment = Increment {
+            position: now.encode(),
+            continues: cursor.is_some(),
+            reason: reason.map(str::to_owned),
+        };
+        Some((increment, cursor.unwrap_or(0)))
+    }
+
+    async fn checksums(&self, key: &SealingKey, through: u64) -> Option<Checksums> {
+        let (mut cursor, mut all) = (through.saturating_sub(COMPARED), Vec::new());
+        while cursor < through {
+            let batch = self.fetch(cursor, through).await?;
+            let records = batch.records.iter();
+            all.extend(records.map(|it| {
+                (
+                    through.saturating_sub(it.number) as u8,
+                    checksum(key, it) as u32,
+                )
+            }));
+            cursor = batch.through;
+        }
+        Some(all)
+    }
+}
+
+fn checksum(key: &SealingKey, value: &impl Serialize) -> u64 {
+    let bytes =
+        postcard::to_stdvec(&("backup position", value)).expect("a vector takes any length");
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.expose()), &bytes);
+    u64::from_le_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_same_history_is_continued() {
+        let old = Position {
+            cluster: 1,
+            recoveries: 0,
+            database: 2,
+            through: 100,
+            records: vec![(1, 11), (0, 10)],
+        };
+        assert_eq!(Position::decode(&old.encode()).as_ref(), Some(&old));
+        let at = |change: fn(&mut Position), stored: &[(u8, u32)]| {
+            let mut now = old.clone();
+            change(&mut now);
+            old.obstacle(&now, &stored.to_vec())
+        };
+        assert_eq!(at(|it| it.through = 200, &old.records), None);
+        assert_eq!(at(|_| (), &[(1, 11)]), None, "the last row was erased");
+        for (obstacle, words) in [
+            (at(|it| it.cluster = 9, &old.records), "another cluster"),
+            (at(|it| it.recoveries = 1, &old.records), "recovered"),
+            (at(|it| it.database = 9, &old.records), "moved"),
+            (at(|it| it.through = 99, &old.records), "lost records"),
+            (at(|_| (), &[(1, 11), (0, 99)]), "lost records"),
+            (at(|_| (), &[]), "no longer in the store"),
+        ] {
+            assert!(
+                obstacle.is_some_and(|it| it.contains(words)),
+                "{words}: {obstacle:?}"
+            );
+        }
+    }
+}
