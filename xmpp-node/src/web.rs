@@ -98,7 +98,7 @@ impl Pages {
     }
 
     fn parts(&self) -> String {
-        let status = self.node.status();
+        let status = self.node.status_without_digest();
         let jitsi = self.node.jitsi_details();
         status::parts(
             &status,
@@ -126,7 +126,7 @@ async fn page(
     Extension(site): Extension<Site>,
     Extension(visitor): Extension<Visitor>,
 ) -> Response {
-    let status = pages.node.status();
+    let status = pages.node.status_without_digest();
     let jitsi = pages.node.jitsi_details();
     let main = status::main(
         &status,

@@ -23,6 +23,7 @@
 //! | [`stream`] | one state machine for each kind of stream |
 //! | [`router`] | the kernel of the replicated state machine: sessions, queues, ledger and quotas |
 //! | `module` | what a feature must provide, and what it may react to |
+//! | `shared_map` | an ordered map whose clones share their entries |
 //! | `user_list` | the limits of rosters and blocklists |
 //! | [`modules`] | the ordered list of features, each in its own folder |
 
@@ -56,4 +57,5 @@ pub mod router;
 
 mod module;
 pub mod modules;
+mod shared_map;
 mod user_list;

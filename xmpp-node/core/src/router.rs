@@ -71,6 +71,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::modules::States;
+use crate::shared_map::SharedMap;
 
 use apply::Context;
 pub use apply::{ApplyEvent, Refusal};
@@ -97,10 +98,12 @@ pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
 pub use shares::GUESTS;
 pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
+pub(crate) use snapshot::section::Sequence;
 pub use steps::{Observer, Step, Traffic};
 pub use users::User;
 use users::Users;
 pub use users::anonymous::{AnonymousUser, TokenClaims};
+pub use users::map::UserTotals;
 pub use users::offline::Offline;
 
 /// The position of a stanza in the log: the index of the entry, and the offset in that entry.
@@ -145,6 +148,9 @@ pub struct NodeRecord {
 }
 
 /// The replicated state. See the module documentation.
+///
+/// A clone is cheap, because it shares users, sessions and rooms with the original until they change. Work that visits all of them
+/// can therefore use a clone on another thread.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Router {
     level: Level,
@@ -166,7 +172,7 @@ pub struct Router {
     /// secret. The router then refuses what the stream asks for, because the old generation no
     /// longer exists.
     removed_generation: u32,
-    sessions: BTreeMap<SessionId, Session>,
+    sessions: SharedMap<SessionId, Session>,
     detached: BTreeSet<SessionId>,
     contested: BTreeSet<SessionId>,
     copies: Copies,
@@ -263,9 +269,14 @@ impl Router {
     /// Accepted stanzas that still wait in a queue, counted in the queues themselves.
     #[must_use]
     pub fn queued(&self) -> u64 {
-        let sessions = self.sessions.values().map(|session| &session.queue);
-        let offline = self.users.unordered().map(|user| &*user.offline);
-        sessions.chain(offline).map(Queue::originals).sum()
+        let sessions = self.sessions.values().map(|it| it.queue.originals());
+        sessions.sum::<u64>() + self.users.totals().offline_originals
+    }
+
+    /// Sums over all users, which are kept up to date.
+    #[must_use]
+    pub fn user_totals(&self) -> UserTotals {
+        self.users.totals()
     }
 
     /// Bytes that wait in all queues together, as [`Limits::state_bytes`] counts them. What a room told all of its occupants

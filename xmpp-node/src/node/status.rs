@@ -107,6 +107,15 @@ impl Node {
     /// The status.
     #[must_use]
     pub fn status(&self) -> NodeStatus {
+        self.status_with(Router::digest)
+    }
+
+    /// The status with an empty digest, for callers that do not show it. A digest reads all sessions and rooms.
+    pub(crate) fn status_without_digest(&self) -> NodeStatus {
+        self.status_with(|_| String::new())
+    }
+
+    fn status_with(&self, digest: fn(&Router) -> String) -> NodeStatus {
         let members = self.consensus.members();
         let voters = self.consensus.voters();
         let role_and_leader = self.role_and_leader();
@@ -206,7 +215,7 @@ impl Node {
             };
             let cluster = (!router.cluster().is_empty()).then(|| router.cluster().to_owned());
             (
-                router.digest(),
+                digest(&router),
                 router.configuration_digest(),
                 bridges.collect(),
                 strangers

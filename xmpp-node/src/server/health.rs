@@ -24,7 +24,7 @@ impl Node {
 
     /// The metrics as they are now.
     fn observe(&self) -> String {
-        self.metrics.observe(&self.status());
+        self.metrics.observe(&self.status_without_digest());
         self.metrics
             .observe_reload_failures(self.settings.tls.reload_failures());
         if let Some(site) = self.site.get() {
@@ -52,15 +52,7 @@ impl Node {
         if !router.cluster().is_empty() {
             self.metrics.show_quotas(&router);
         }
-        let (users, clients, offline) = router.users().fold((0, 0, 0), |sums, (_, user)| {
-            let (users, clients, offline) = sums;
-            let waiting = user.offline.len() as u64;
-            (
-                users + 1,
-                clients + user.sessions.len() as u64,
-                offline + waiting,
-            )
-        });
+        let totals = router.user_totals();
         let (rooms, occupants) = router
             .rooms()
             .fold((0, 0), |(rooms, occupants), (_, room)| {
@@ -70,10 +62,12 @@ impl Node {
         drop(router);
         self.metrics.rooms.set(rooms);
         self.metrics.occupants.set(count(occupants));
-        self.metrics.users.set(users - temporary);
+        self.metrics.users.set(count(totals.users) - temporary);
         self.metrics.temporary_users.set(temporary);
-        self.metrics.clients.set(signed(clients));
-        self.metrics.offline_stanzas.set(signed(offline));
+        self.metrics.clients.set(count(totals.sessions));
+        self.metrics
+            .offline_stanzas
+            .set(count(totals.offline_stanzas));
         self.metrics.encode()
     }
 }

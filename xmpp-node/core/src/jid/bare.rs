@@ -2,11 +2,10 @@
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::Bound;
 
 use super::Jid;
+use crate::shared_map::SharedMap;
 
 /// `local@domain`, borrowed from a whole JID. A localpart alone never yields one, so namesakes in two domains cannot be
 /// confused.
@@ -70,9 +69,9 @@ impl fmt::Display for BareJid<'_> {
     }
 }
 
-/// A map that is ordered by domain, then by localpart. Released digests depend on the order of localparts.
+/// A map that is ordered by domain, then by localpart. Released digests depend on the order of localparts. Clones share the entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct JidMap<V>(Vec<(Box<str>, BTreeMap<Key, V>)>);
+pub(crate) struct JidMap<V>(Vec<(Box<str>, SharedMap<Key, V>)>);
 
 /// A bare JID that is compared by its localpart.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,7 +105,7 @@ impl PartialOrd for Key {
     }
 }
 
-impl<V> JidMap<V> {
+impl<V: Clone> JidMap<V> {
     pub(crate) fn get(&self, jid: BareJid<'_>) -> Option<&V> {
         self.find(jid.local(), jid.domain())
     }
@@ -124,7 +123,8 @@ impl<V> JidMap<V> {
     pub(crate) fn insert(&mut self, jid: BareJid<'_>, value: V) {
         let at = self.index(jid.domain()).unwrap_or_else(|at| {
             self.0.reserve_exact(1);
-            self.0.insert(at, (jid.domain().into(), BTreeMap::new()));
+            self.0
+                .insert(at, (jid.domain().into(), SharedMap::default()));
             at
         });
         self.0[at].1.insert(Key(jid.to_jid()), value);
@@ -152,13 +152,11 @@ impl<V> JidMap<V> {
     pub(crate) fn after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &V)> + use<'_, V> {
         let (local, domain) = jid.split_once('@').unwrap_or_default();
         let (same, later) = match self.index(domain) {
-            Ok(at) => {
-                let rest = (Bound::Excluded(local), Bound::Unbounded);
-                (self.0[at].1.range::<str, _>(rest), at + 1)
-            }
-            Err(at) => (Default::default(), at),
+            Ok(at) => (Some(self.0[at].1.after(local)), at + 1),
+            Err(at) => (None, at),
         };
-        let all = same.chain(self.0[later..].iter().flat_map(|(_, map)| map));
+        let later = self.0[later..].iter().flat_map(|(_, map)| map);
+        let all = same.into_iter().flatten().chain(later);
         all.map(|(key, value)| (key.jid(), value))
     }
 

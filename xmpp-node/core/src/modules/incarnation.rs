@@ -1,4 +1,5 @@
-//! Separates a user from former users of the same name, and records the last removal so that nodes can scrub their logs.
+//! Separates a user from former users of the same name, and records what an administrator has last erased, so that nodes scrub
+//! their logs at once. That costs a snapshot, so no action of a user may request it.
 //!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
@@ -18,7 +19,7 @@ const THIS: Incarnations = Incarnations(());
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Incarnation(pub(crate) u32);
 
-/// The last removal of a user, or deletion by an administrator.
+/// The last erasure by an administrator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Removal {
     /// The index of its log entry.
@@ -27,7 +28,7 @@ pub(crate) struct Removal {
     record: u64,
 }
 
-/// The index of the entry that last removed a user or deleted data, once the journal has none of those rows; otherwise 0.
+/// The index of the entry by which an administrator has last erased data, once the journal has none of those rows; otherwise 0.
 #[must_use]
 pub fn removed_at(router: &Router) -> u64 {
     let removal = router.state(THIS);
@@ -58,8 +59,11 @@ pub(crate) fn end(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// Makes the nodes remove from their logs what this command has erased.
+/// Makes the nodes remove from their logs what this command of an administrator has erased.
 pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
+    if cx.level() < Incarnations::SINCE {
+        return;
+    }
     let (index, record) = (cx.position().0, store::journal(cx).last());
     cx.change_state(THIS, |it| *it = Removal { index, record });
 }

@@ -5,6 +5,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `items` | the roster itself, its bounds, and how subscriptions change it; no side effects |
+//! | `packed` | how a contact is held in memory |
 //! | `requests` | roster sets |
 //! | `versions` | roster gets and pushes, and versioning |
 //! | `transfer` | imports and exports |
@@ -14,6 +15,7 @@
 //! are ignored in that case.
 
 pub(crate) mod items;
+mod packed;
 mod requests;
 mod subscriptions;
 mod transfer;
@@ -21,6 +23,7 @@ pub(crate) mod versions;
 
 pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
+use self::packed::Flags;
 pub(super) use self::subscriptions::pending_requests;
 pub(super) use self::transfer::{export, import};
 use super::shared_roster;
@@ -88,7 +91,7 @@ impl Module for Rosters {
     /// Ends the subscriptions. Otherwise the next user of this name would see the presence of these contacts.
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, roster: Roster) {
         for (jid, contact) in roster.iter() {
-            subscriptions::cancel(cx, user, jid, contact);
+            subscriptions::cancel(cx, user, jid, &contact);
         }
     }
 
@@ -114,8 +117,8 @@ impl Module for Rosters {
 /// Its own roster does not show who has granted these, so this costs one lookup for each user. Only administrators can cause it.
 pub(super) fn revoke_grants(cx: &mut Effects<'_>, removed: &str) {
     let grants = |owner: &BareJid<'_>| {
-        let contact = cx.user_state(THIS, *owner).and_then(|it| it.get(removed));
-        contact.is_some_and(|it| it.approved || !it.groups.is_empty())
+        let contact = cx.user_state(THIS, *owner).and_then(|it| it.flags(removed));
+        contact.is_some_and(|it| it.approved || it.has_groups)
     };
     let owners = cx.users_after("").map(|(owner, _)| owner).filter(grants);
     let owners: Vec<Jid> = owners.map(BareJid::to_jid).collect();
@@ -132,7 +135,9 @@ pub(super) fn revoke_grants(cx: &mut Effects<'_>, removed: &str) {
 
 /// Whether the owner of the bare JID `contact` may see the presence of a user.
 pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -> bool {
-    let stored = router.user_state(THIS, user).and_then(|it| it.get(contact));
+    let stored = router
+        .user_state(THIS, user)
+        .and_then(|it| it.flags(contact));
     stored.is_some_and(|it| it.from) || shared_roster::are_colleagues(router, user, contact)
 }
 
@@ -140,33 +145,36 @@ pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -
 pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> bool {
     router
         .user_state(THIS, user)
-        .is_some_and(|it| it.get(contact).is_some())
+        .is_some_and(|it| it.flags(contact).is_some())
         || shared_roster::are_colleagues(router, user, contact)
 }
 
 /// The groups into which a user has put a contact.
-pub(super) fn groups_of<'a>(router: &'a Router, user: BareJid<'_>, contact: &str) -> &'a [String] {
+pub(super) fn groups_of(router: &Router, user: BareJid<'_>, contact: &str) -> Vec<String> {
     let contact = router.user_state(THIS, user).and_then(|it| it.get(contact));
-    contact.map_or(&[], |it| &it.groups)
+    contact.map(|it| it.groups).unwrap_or_default()
 }
 
 /// The JIDs of the chosen contacts of a user.
 pub(super) fn contacts(
     router: &Router,
     user: BareJid<'_>,
-    chosen: impl Fn(&str, &Contact) -> bool,
+    chosen: impl Fn(&str, &Flags) -> bool,
 ) -> Vec<String> {
-    let all = stored(router, user);
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(Roster::all_flags);
     let colleagues = shared_roster::colleagues(router, user);
-    let mutual = Contact {
+    let mutual = Flags {
         listed: true,
         to: true,
         from: true,
-        ..Contact::default()
+        ..Flags::default()
     };
     let mut found: Vec<String> = all
         .filter(|(jid, contact)| chosen(jid, contact))
-        .map(|(jid, _)| jid.clone())
+        .map(|(jid, _)| jid.to_owned())
         .collect();
     if !colleagues.is_empty() {
         found.extend(
@@ -194,7 +202,7 @@ fn change_contact(
     let Some(roster) = cx.user_state(THIS, user) else {
         return Ok(Effect::default());
     };
-    let mut contact = roster.get(jid).cloned().unwrap_or_default();
+    let mut contact = roster.get(jid).unwrap_or_default();
     let before = contact.item_bytes(jid);
     let effect = change(&mut contact);
     if !contact.pending_in {
@@ -212,19 +220,11 @@ fn change_contact(
 /// subscription.
 fn check_space(cx: &Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
     let roster = cx.user_state(THIS, user);
-    match roster.filter(|it| !it.contains_key(jid)) {
+    match roster.filter(|it| it.flags(jid).is_none()) {
         Some(it) if it.len() >= CONTACTS => {
             Err(cx.exceeds("The roster has the maximum number of contacts"))
         }
         Some(_) => cx.claim_for(THIS, user, 1),
         None => Ok(()),
     }
-}
-
-fn stored<'a>(
-    router: &'a Router,
-    user: BareJid<'_>,
-) -> impl Iterator<Item = (&'a String, &'a Contact)> {
-    let roster = router.user_state(THIS, user);
-    roster.into_iter().flat_map(|it| it.iter())
 }

@@ -6,24 +6,24 @@
 //! ```
 //! Integers are little-endian. A module whose state is the default has no section. Below level 5, `legacy` writes the versions 5 to 8.
 //!
-//! A snapshot is written and read section by section. It is written from a clone of the state that shares the queues and rosters
-//! with the original. So even a full state does not double in memory, and writing a snapshot does not block `apply`.
+//! A snapshot is written from a clone that shares users, sessions and rooms with the state, so writing does not block `apply`. Values
+//! are encoded directly into the file and decoded directly from it, so the encoded state is never in memory.
 
 pub(super) mod metadata;
+pub(super) mod section;
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 use super::{
-    AnonymousUser, Domain, Level, LimitChange, Malformed, Newer, Polling, Router, SessionId, legacy,
+    AnonymousUser, Domain, Level, LimitChange, Malformed, Newer, Polling, Router, SessionId, User,
+    legacy,
 };
 use crate::jid::Jid;
 use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
 use metadata::Metadata;
+use section::{SectionReader, UNREADABLE, write_section};
 
 const VERSION: u8 = 9;
 /// The tag and the version of the kernel's section.
@@ -53,13 +53,13 @@ impl Router {
         if self.level.is_legacy() {
             return legacy::snapshot::write(self, out);
         }
-        let metadata = Metadata::new(
+        let metadata = metadata::of(
             self,
             |it| (it.detach_seconds, &it.polling),
             |jid, it| (jid.as_str(), it.temporary.clone()),
         );
         out.write_all(&[VERSION])?;
-        write_framed(
+        write_section(
             out,
             &(
                 KERNEL,
@@ -71,28 +71,33 @@ impl Router {
             ),
         )?;
         metadata::write_texts(self, out)?;
-        each_module!(M => self.write_section::<M>(out)?);
-        write_framed(out, &())
+        let users = self.users.iter().map(|(jid, user)| (jid.as_str(), user));
+        let users: Vec<_> = users.collect();
+        each_module!(M => self.write_module::<M>(&users, out)?);
+        write_section(out, &())
     }
 
-    fn write_section<M: Listed>(&self, out: &mut dyn Write) -> io::Result<()> {
-        fn is_set<K, S: Stored>((_, state): &(K, &S)) -> bool {
-            **state != S::default()
+    fn write_module<M: Listed>(
+        &self,
+        users: &[(&str, &User)],
+        out: &mut dyn Write,
+    ) -> io::Result<()> {
+        fn changed<'a, K, S: Stored + 'a>(
+            all: impl Iterator<Item = (K, &'a S)>,
+        ) -> Vec<(K, &'a S)> {
+            let default = S::default();
+            match size_of::<S>() {
+                0 => Vec::new(),
+                _ => all.filter(|(_, state)| **state != default).collect(),
+            }
         }
         let state = &M::entry(&self.modules).state;
-        let users = self
-            .users
-            .iter()
-            .map(|(jid, user)| (jid.as_str(), M::user(&user.slots)));
-        let sessions = self.sessions().map(|(id, it)| (id, M::session(&it.slots)));
-        let (users, sessions): (Vec<_>, Vec<_>) = (
-            users.filter(is_set).collect(),
-            sessions.filter(is_set).collect(),
-        );
-        if users.is_empty() && sessions.is_empty() && !is_set(&((), state)) {
+        let users = changed(users.iter().map(|(jid, it)| (*jid, M::user(&it.slots))));
+        let sessions = changed(self.sessions().map(|(id, it)| (id, M::session(&it.slots))));
+        if users.is_empty() && sessions.is_empty() && *state == M::State::default() {
             return Ok(());
         }
-        write_framed(out, &(M::NAME, M::VERSION, state, users, sessions))
+        write_section(out, &(M::NAME, M::VERSION, state, users, sessions))
     }
 
     /// Reads the state that [`Self::write_snapshot`] wrote. `input` must end after it.
@@ -117,13 +122,13 @@ impl Router {
     }
 
     fn read_sections(input: &mut dyn Read) -> io::Result<Self> {
-        let section = read_framed(input)?;
-        let ((_, version), rest): ((String, u32), _) = take(&section)?;
+        let mut section = SectionReader::open(input)?;
+        let (_, version): (String, u32) = section.value()?;
         if version > KERNEL.1 {
             return Err(invalid(Newer::new("section version", version)));
         }
-        let (level, rest) = take_level(rest)?;
-        let (former, budgets, domains, metadata): Kernel = decode(rest)?;
+        let level = read_level(&mut section)?;
+        let (former, budgets, domains, metadata): Kernel = section.last_value()?;
         let mut router = metadata.restore(
             input,
             |it, added| (it.detach_seconds, it.polling) = added,
@@ -136,15 +141,14 @@ impl Router {
         };
         router
             .set_limits(&budgets)
-            .map_err(|_| malformed("unreadable snapshot"))?;
+            .map_err(|_| malformed(UNREADABLE))?;
         loop {
-            let section = read_framed(input)?;
-            if section.is_empty() {
+            let mut section = SectionReader::open(input)?;
+            if section.remaining() == 0 {
                 return Ok(router);
             }
-            let ((tag, version), content): ((String, u32), _) = take(&section)?;
-            let known =
-                each_module!(M => tag == M::NAME && router.read_section::<M>(version, content)?);
+            let (tag, version): (String, u32) = section.value()?;
+            let known = each_module!(M => tag == M::NAME && router.read_module::<M>(version, &mut section)?);
             if !known.contains(&true) {
                 return Err(invalid(Newer::new("section version", version)));
             }
@@ -152,11 +156,21 @@ impl Router {
     }
 
     /// Returns whether this build knows the version.
-    fn read_section<M: Listed>(&mut self, version: u32, content: &[u8]) -> io::Result<bool> {
-        let (state, users, sessions): Section<M> = match M::upgrade(version, content) {
-            Some(upgraded) => decode(&upgraded)?,
-            None if version == M::VERSION => decode(content)?,
-            None => return Ok(false),
+    fn read_module<M: Listed>(
+        &mut self,
+        version: u32,
+        section: &mut SectionReader<'_>,
+    ) -> io::Result<bool> {
+        let (state, users, sessions): Section<M> = if version == M::VERSION {
+            section.last_value()?
+        } else {
+            let Some(upgraded) = M::upgrade(version, &section.unread_bytes()?) else {
+                return Ok(false);
+            };
+            match postcard::take_from_bytes(&upgraded) {
+                Ok((section, [])) => section,
+                _ => return Err(malformed(UNREADABLE)),
+            }
         };
         M::entry_mut(&mut self.modules).state = state;
         for (jid, state) in users {
@@ -179,7 +193,7 @@ impl Router {
 
     /// Adds up the size of all state of a module.
     pub(super) fn count<M: Listed>(&self) -> u64 {
-        let users = self.users.values().map(|it| M::user(&it.slots).size());
+        let users = self.users.unordered().map(|it| M::user(&it.slots).size());
         let sessions = self
             .sessions
             .values()
@@ -188,39 +202,9 @@ impl Router {
     }
 }
 
-/// Writes a value behind its length.
-pub(super) fn write_framed(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
-    let bytes = postcard::to_stdvec(value).map_err(io::Error::other)?;
-    out.write_all(&(bytes.len() as u64).to_le_bytes())?;
-    out.write_all(&bytes)
-}
-
-pub(super) fn read_framed(input: &mut dyn Read) -> io::Result<Vec<u8>> {
-    let mut length = [0; 8];
-    input.read_exact(&mut length)?;
-    // The vector grows with the bytes that arrive, not with the length that was announced.
-    let (length, mut bytes) = (u64::from_le_bytes(length), Vec::new());
-    if (Read::take(input, length).read_to_end(&mut bytes)? as u64) < length {
-        return Err(malformed("unreadable snapshot"));
-    }
-    Ok(bytes)
-}
-
 /// Reads the level by itself, since what follows an unknown level may have another form.
-pub(super) fn take_level(bytes: &[u8]) -> io::Result<(Level, &[u8])> {
-    let (level, rest): (Level, _) = take(bytes)?;
-    Ok((level.supported().map_err(invalid)?, rest))
-}
-
-pub(super) fn take<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<(T, &[u8])> {
-    postcard::take_from_bytes(bytes).map_err(|_| malformed("unreadable snapshot"))
-}
-
-pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
-    match take(bytes)? {
-        (value, []) => Ok(value),
-        _ => Err(malformed("unreadable snapshot")),
-    }
+pub(super) fn read_level(section: &mut SectionReader<'_>) -> io::Result<Level> {
+    section.value::<Level>()?.supported().map_err(invalid)
 }
 
 pub(super) fn malformed(what: &'static str) -> io::Error {

@@ -7,7 +7,7 @@
 //! in [`offline`].
 
 pub(super) mod anonymous;
-mod map;
+pub(super) mod map;
 pub(super) mod offline;
 
 use std::ops::Deref;
@@ -146,13 +146,13 @@ impl Users {
         jid: BareJid<'_>,
         change: impl FnOnce(&mut User) -> T,
     ) -> Option<T> {
-        let user = self.map.get_mut(jid)?;
-        self.checksums
-            .combine(Checksums::of(jid, user), u64::wrapping_sub);
-        let done = change(user);
-        self.checksums
-            .combine(Checksums::of(jid, user), u64::wrapping_add);
-        Some(done)
+        let sums = &mut self.checksums;
+        self.map.change(jid, |user| {
+            sums.combine(Checksums::of(jid, user), u64::wrapping_sub);
+            let done = change(user);
+            sums.combine(Checksums::of(jid, user), u64::wrapping_add);
+            done
+        })
     }
 
     /// Adds a user whose JID is not in use.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver as _;
 
 use super::Consensus;
-use super::lagging::SHARES;
+use super::lagging::{MAX_SHARES, SHARES};
 use crate::runtime::ticks;
 
 const PERIOD: Duration = Duration::from_millis(100);
@@ -27,8 +27,8 @@ fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
     let for_queues = (queued * PER_QUEUED_BYTE).min(SHARES / 2 * configured);
     // Otherwise a busy node with many records would do little else. A slow member may need as much log anyway.
     let worth = (records * RECORD_BYTES + for_queues).clamp(configured, SHARES * configured);
-    // A large snapshot takes long to write.
-    worth.max(snapshot / 2)
+    // A large snapshot takes long to write, but the log must fit in memory.
+    worth.max((snapshot / 2).min(MAX_SHARES * configured))
 }
 
 /// Compacts the log, until the Raft core ends.
@@ -83,6 +83,7 @@ mod tests {
             (19, 100_000, 0, 48),
             (95, 500_000, 0, 64),
             (400, 10, 0, 200),
+            (2000, 100_000, 0, 256),
             (1, 0, 1, 16),
             (16, 0, 16, 32),
         ] {

@@ -4,9 +4,9 @@
 //! than they are written would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
 //! leader ends the stream of entries to it. openraft then purges the log, and sends the member a snapshot instead.
 //!
-//! The bound is twice the size of the snapshot plus [`SHARES`] times `limits.snapshot_log_bytes`. A
-//! healthy member never reaches it, even after it has received a snapshot: during that transfer the
-//! log grows by less than the size of the snapshot, or the member could never catch up.
+//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus twice the size of the snapshot, but that part is at most twice
+//! [`MAX_SHARES`] times the setting. A healthy member never reaches it, even after it has received a snapshot: during that transfer
+//! the log grows by much less than the size of the snapshot.
 //!
 //! openraft keeps no entries for a member that is receiving a snapshot, although it needs them next. So within the same bound
 //! the leader takes no new snapshot while it sends one, which would purge them.
@@ -22,6 +22,9 @@ use super::snapshot::SnapshotStore;
 
 /// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides twice the snapshot.
 pub(super) const SHARES: u64 = 8;
+
+/// The multiple of `limits.snapshot_log_bytes` to which the log grows between two snapshots of any size.
+pub(super) const MAX_SHARES: u64 = 32;
 
 /// Time for the stream of entries to begin after a snapshot was sent.
 const FOLLOWS: Duration = Duration::from_millis(500);
@@ -84,8 +87,9 @@ impl Lagging {
         self.sending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    const fn bound(&self, snapshot_bytes: u64) -> u64 {
-        SHARES * self.snapshot_log_bytes + 2 * snapshot_bytes
+    fn bound(&self, snapshot_bytes: u64) -> u64 {
+        let configured = self.snapshot_log_bytes;
+        SHARES * configured + 2 * snapshot_bytes.min(MAX_SHARES * configured)
     }
 
     /// Whether a member shall get the snapshot, as it has only the entries up to `held`, or none.

@@ -26,8 +26,10 @@ use crate::replication::peer::{Link, LinkError};
 pub(super) const PIECE_BYTES: usize = 512 * 1024;
 /// The largest snapshot that a node receives: twice the highest `limits.state_bytes`.
 pub(super) const SNAPSHOT_BYTES: u64 = 128 << 30;
-/// How long the receiver may take for a piece; the last one includes the installation.
+/// How long the receiver may take for a piece.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// After the last piece it installs the snapshot, and gets another second for so many bytes.
+const INSTALLED_PER_SECOND: u64 = 2 << 20;
 
 /// Why a snapshot did not arrive.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +81,9 @@ pub(super) async fn send(
         let piece = run_blocking(move || from.piece(offset, PIECE_BYTES)).await?;
         let next = head.offset + piece.len() as u64;
         let pieces = vec![rpc::encode(&head), piece];
-        let answer = link.request(rpc::SNAPSHOT, pieces, TIMEOUT).await?;
+        let answer = link
+            .request(rpc::SNAPSHOT, pieces, timeout(next, data.len()))
+            .await?;
         match rpc::decode("answer to a snapshot", &answer)? {
             Taken::Done(done) => {
                 return SnapshotResponse::of(done).ok_or(TransferError::Refused);
@@ -87,6 +91,14 @@ pub(super) async fn send(
             Taken::More if next < data.len() => head.offset = next,
             Taken::More | Taken::Refused => return Err(TransferError::Refused),
         }
+    }
+}
+
+/// The timeout for the piece that ends at `end`.
+fn timeout(end: u64, total: u64) -> Duration {
+    match end < total {
+        true => TIMEOUT,
+        false => TIMEOUT + Duration::from_secs(total / INSTALLED_PER_SECOND),
     }
 }
 
@@ -203,6 +215,19 @@ fn collect(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_installation_gets_more_time_for_a_large_snapshot() {
+        let seconds = |end, total| timeout(end, total).as_secs();
+        assert_eq!(
+            [
+                seconds(9, 9),
+                seconds(9, 2 << 30),
+                seconds(2 << 30, 2 << 30)
+            ],
+            [10, 10, 1034]
+        );
+    }
 
     #[test]
     fn pieces_and_their_answers_are_written_as_before() {

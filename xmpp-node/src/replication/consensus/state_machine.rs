@@ -1,8 +1,8 @@
 //! The router as openraft's state machine: applies entries, writes snapshots and installs them.
 //!
 //! A snapshot is never held in memory as a whole, so even a full state neither needs twice its
-//! memory nor delays `apply`. It is written from a clone of the router, which shares queues and
-//! stanzas with it, while `apply` goes on. It is written, sent and read piece by piece. Once it is
+//! memory nor delays `apply`. It is written from a clone of the router, which shares users, sessions
+//! and rooms with it, while `apply` goes on. It is written, sent and read piece by piece. Once it is
 //! durable, the log drops its entries; stanzas that still wait in queues are then copied out of
 //! them, one queue at a time.
 
@@ -172,9 +172,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         })
         .await?;
         let index = meta.last_log_id.as_ref().map_or(0, |id| id.index);
+        // Freeing a large state takes long, so its last reference is dropped on another thread.
+        let former = self.applied.router().clone();
         let seen = self
             .samples
             .install(router, meta.last_log_id.map(Into::into));
+        tokio::task::spawn_blocking(move || drop(former));
         info!(index, bytes, "caught up from a snapshot");
         self.proposals.applied(seen);
         self.set_last(|last| {

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::jid::Jid;
 use crate::modules::erasure::{self, Target};
+use crate::modules::incarnation;
 use crate::router::{ConfigureError, Effects, Level, Party, Priority};
 use crate::xml::element;
 
@@ -188,6 +189,9 @@ pub(super) fn put_room(
         }
     }
     configure_room(cx, name, &old, change.settings.clone(), "");
+    if find_room(cx, name).is_none() {
+        incarnation::request_scrubbing(cx);
+    }
     Ok(())
 }
 
@@ -203,5 +207,6 @@ pub(crate) fn destroy(cx: &mut Effects<'_>, named: &str) -> Result<(), Configure
         room.ok_or(ConfigureError::Unknown)?,
         element("destroy").empty(),
     );
+    incarnation::request_scrubbing(cx);
     Ok(())
 }

@@ -13,6 +13,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
+use crate::modules::incarnation;
 use crate::ns;
 use crate::router::{Effects, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -138,7 +139,7 @@ pub(in crate::modules) fn destroy_room(cx: &mut Effects<'_>, name: BareJid<'_>, 
     end_room(cx, name, Some(&destroy), &[]);
 }
 
-/// Ends the rooms of a service that its `successor` does not have.
+/// Ends the rooms of a service that its `successor` does not have, on behalf of an administrator.
 pub(super) fn end_rooms(
     cx: &mut Effects<'_>,
     service: &RoomService,
@@ -147,6 +148,7 @@ pub(super) fn end_rooms(
     let rooms = rooms_of(cx, service, successor);
     for name in rooms.iter().filter_map(Jid::entity) {
         end_room(cx, name, None, &[332]);
+        incarnation::request_scrubbing(cx);
     }
 }
 

@@ -14,13 +14,18 @@ use super::{
     Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms, ServicePolicy, Traits,
 };
 use crate::jid::Jid;
-use crate::router::SessionId;
+use crate::router::{Sequence, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
 impl Serialize for Rooms {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let rooms = || {
+            let all = self.iter();
+            all.map(|(jid, room)| (self.name_of(jid), StoredRoom::new(room)))
+        };
         (
-            StoredRooms::new(self),
+            // This is `StoredRooms`, without a copy of all rooms at once.
+            (&self.service, Sequence(self.len(), rooms)),
             StoredLeaves::new(self),
             StoredSharedNicks::new(self),
             Additions::new(self),
@@ -180,8 +185,8 @@ impl StoredHistoryEntry {
     }
 }
 
-impl StoredRooms {
-    pub(crate) fn new(rooms: &Rooms) -> Self {
+impl StoredRoom {
+    fn new(room: &Room) -> Self {
         let occupant = |(nick, occupant): (&String, &Occupant)| {
             let outline = StoredOccupant {
                 address: occupant.address.clone(),
@@ -196,7 +201,7 @@ impl StoredRooms {
             };
             (nick.clone(), outline)
         };
-        let room = |room: &Room| StoredRoom {
+        Self {
             settings: room.settings.clone(),
             locked: room.locked,
             created: room.created,
@@ -213,12 +218,17 @@ impl StoredRooms {
                 .collect(),
             subject: room.subject.as_ref().map(StoredHistoryEntry::new),
             history: room.history.iter().map(StoredHistoryEntry::new).collect(),
-        };
+        }
+    }
+}
+
+impl StoredRooms {
+    pub(crate) fn new(rooms: &Rooms) -> Self {
         let all = rooms.iter();
         Self {
             service: rooms.service.clone(),
             rooms: all
-                .map(|(name, it)| (rooms.name_of(name).to_owned(), room(it)))
+                .map(|(name, it)| (rooms.name_of(name).to_owned(), StoredRoom::new(it)))
                 .collect(),
         }
     }

@@ -7,6 +7,7 @@ use super::deferred_leaves::DeferredLeave;
 use super::{Affiliation, Counted, Room, RoomService};
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
+use crate::shared_map::SharedMap;
 
 /// All rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,9 +23,9 @@ pub(crate) struct Rooms {
     /// The bytes that the rooms count for.
     bytes: u64,
     /// The nick of each real JID in each room where it is.
-    places: BTreeMap<Jid, JidMap<String>>,
+    places: SharedMap<Jid, JidMap<String>>,
     /// The rooms in which each bare JID has an affiliation.
-    affiliated: BTreeMap<String, BTreeSet<Jid>>,
+    affiliated: SharedMap<String, BTreeSet<Jid>>,
     /// The rooms that have each room as their parent.
     children: BTreeMap<Jid, BTreeSet<Jid>>,
 }
@@ -189,7 +190,7 @@ impl Rooms {
     }
 
     fn index_affiliation(&mut self, address: &str, room: BareJid<'_>, has_one: bool) {
-        let rooms = self.affiliated.entry(address.to_owned()).or_default();
+        let rooms = self.affiliated.get_or_default(address.to_owned());
         if has_one {
             rooms.insert(room.to_jid());
         } else {
@@ -223,7 +224,7 @@ impl Rooms {
     }
 
     pub(super) fn put_place(&mut self, address: &Jid, room: BareJid<'_>, nick: &str) {
-        let places = self.places.entry(address.clone()).or_default();
+        let places = self.places.get_or_default(address.clone());
         places.insert(room, nick.to_owned());
     }
 

@@ -38,11 +38,11 @@ pub(super) fn show_default() -> Xml {
 
 pub(super) fn show(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xml, PepError> {
     let config = &existing(router, owner, bookmarks::real_node(name))?.config;
-    let contacts = roster::contacts(router, owner, |_, it| !it.groups.is_empty());
+    let contacts = roster::contacts(router, owner, |_, it| it.has_groups);
     let groups = contacts
         .iter()
         .flat_map(|it| roster::groups_of(router, owner, it));
-    let groups: BTreeSet<String> = groups.chain(&config.groups).cloned().collect();
+    let groups: BTreeSet<String> = groups.chain(config.groups.iter().cloned()).collect();
     let form = element("configure")
         .attr("node", name)
         .child(config.form(groups));

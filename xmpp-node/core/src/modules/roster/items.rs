@@ -26,15 +26,13 @@
 //! most [`crate::user_list::TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
 
 use std::collections::BTreeMap;
-use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
+use super::packed::{Flags, Packed};
 use super::versions::Version;
 use crate::module::Stored;
-use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Position, Shared, checksum, checksum_numbers,
-};
+use crate::router::{ChecksumHasher, ChecksumInput, Position, Shared, checksum, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::user_list::OVERHEAD;
 use crate::xml::{Xml, element};
@@ -54,7 +52,8 @@ pub(crate) const REQUEST_BYTES: usize = 2048;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "(Contacts, Version, Version)")]
 pub(crate) struct Roster {
-    contacts: Contacts,
+    /// In the order of their JIDs. In postcard, this is the same as [`Contacts`].
+    contacts: Shared<Vec<Packed>>,
     pub(crate) version: Version,
     /// The version at which a contact was last removed.
     pub(crate) last_removal: Version,
@@ -62,9 +61,12 @@ pub(crate) struct Roster {
     item_bytes: u64,
     #[serde(skip)]
     size: u64,
+    /// The sum of the checksums of all contacts with their JIDs.
+    #[serde(skip)]
+    checksum: u64,
 }
 
-type Contacts = Shared<ChecksummedMap<String, Contact>>;
+type Contacts = BTreeMap<String, Contact>;
 
 impl Roster {
     pub(super) fn new(position: Position) -> Self {
@@ -80,28 +82,74 @@ impl Roster {
     /// The checksums of the contacts and of the versions.
     pub(crate) fn checksums(&self) -> (u64, u64) {
         (
-            self.contacts.checksum(),
+            self.checksum,
             checksum(&(&self.version, &self.last_removal)),
         )
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.contacts.len()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.contacts.is_empty()
+    }
+
+    pub(crate) fn get(&self, jid: &str) -> Option<Contact> {
+        Some(self.contacts[self.position(jid).ok()?].contact())
+    }
+
+    /// Cheaper than [`Self::get`].
+    pub(crate) fn flags(&self, jid: &str) -> Option<Flags> {
+        Some(self.contacts[self.position(jid).ok()?].flags())
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, Contact)> {
+        self.contacts.iter().map(|it| (it.jid(), it.contact()))
+    }
+
+    /// Cheaper than [`Self::iter`].
+    pub(crate) fn all_flags(&self) -> impl Iterator<Item = (&str, Flags)> {
+        self.contacts.iter().map(|it| (it.jid(), it.flags()))
+    }
+
     /// Adds or replaces a contact, or removes it if it holds nothing.
     pub(crate) fn put(&mut self, jid: &str, contact: Contact) {
-        if self.contains_key(jid)
-            && let Some(old) = self.contacts.to_mut().remove(jid)
-        {
-            self.item_bytes -= old.item_bytes(jid);
-            self.size -= old.cost(jid);
-        }
-        if contact.is_kept() {
-            self.insert(jid, contact);
+        match contact.is_kept() {
+            true => self.insert(jid, contact),
+            false => drop(self.remove(jid)),
         }
     }
 
     pub(crate) fn insert(&mut self, jid: &str, contact: Contact) {
-        self.item_bytes += contact.item_bytes(jid);
-        self.size += contact.cost(jid);
-        self.contacts.to_mut().insert(jid.to_owned(), contact);
+        let at = self.remove(jid);
+        self.count(jid, &contact, u64::wrapping_add);
+        let contacts = self.contacts.to_mut();
+        if contacts.len() == contacts.capacity() {
+            contacts.reserve_exact(1 + contacts.len() / 8);
+        }
+        contacts.insert(at, Packed::new(jid, &contact));
+    }
+
+    /// Removes a contact if it exists, and returns the position for its JID.
+    fn remove(&mut self, jid: &str) -> usize {
+        let position = self.position(jid);
+        if let Ok(at) = position {
+            let old = self.contacts.to_mut().remove(at);
+            self.count(jid, &old.contact(), u64::wrapping_sub);
+        }
+        position.unwrap_or_else(|at| at)
+    }
+
+    fn position(&self, jid: &str) -> Result<usize, usize> {
+        self.contacts
+            .binary_search_by(|it| it.key().cmp(jid.as_bytes()))
+    }
+
+    fn count(&mut self, jid: &str, contact: &Contact, operation: fn(u64, u64) -> u64) {
+        self.item_bytes = operation(self.item_bytes, contact.item_bytes(jid));
+        self.size = operation(self.size, contact.cost(jid));
+        self.checksum = operation(self.checksum, checksum(&(jid, contact)));
     }
 }
 
@@ -119,25 +167,21 @@ impl Stored for Roster {
     }
 }
 
-impl Deref for Roster {
-    type Target = BTreeMap<String, Contact>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.contacts
-    }
-}
-
 impl From<(Contacts, Version, Version)> for Roster {
     fn from((contacts, version, last_removal): (Contacts, Version, Version)) -> Self {
-        let sum =
-            |size: fn(&Contact, &str) -> u64| contacts.iter().map(|(jid, it)| size(it, jid)).sum();
-        Self {
-            item_bytes: sum(Contact::item_bytes),
-            size: sum(Contact::cost),
-            contacts,
+        let packed = contacts.iter().map(|(jid, it)| Packed::new(jid, it));
+        let mut roster = Self {
+            contacts: packed.collect::<Vec<_>>().into(),
             version,
             last_removal,
+            item_bytes: 0,
+            size: 0,
+            checksum: 0,
+        };
+        for (jid, contact) in &contacts {
+            roster.count(jid, contact, u64::wrapping_add);
         }
+        roster
     }
 }
 

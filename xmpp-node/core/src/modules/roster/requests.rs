@@ -42,7 +42,6 @@ fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<Xml, Sta
     let contact = cx.user_state(THIS, user).and_then(|it| it.get(jid));
     let old = contact
         .filter(|it| it.listed)
-        .cloned()
         .ok_or(StanzaCondition::ItemNotFound)?;
     cx.change_user(THIS, user, |roster| roster.put(jid, Contact::default()));
     versions::push(cx, user, jid);

@@ -3,7 +3,7 @@
 //! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
 
 use super::items::{Contact, Effect, STRANGERS, Subscription};
-use super::{THIS, change_contact, check_space, stored, versions};
+use super::{THIS, change_contact, check_space, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Event, Fact};
@@ -101,10 +101,13 @@ pub(in crate::modules) fn pending_requests(
     router: &Router,
     user: BareJid<'_>,
 ) -> Vec<RoutedStanza> {
-    let all = stored(router, user);
-    let pending =
-        all.filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
-    let requests = pending.map(|(jid, contact)| match contact.request.clone() {
+    let Some(roster) = router.user_state(THIS, user) else {
+        return Vec::new();
+    };
+    let pending = roster
+        .all_flags()
+        .filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
+    let requests = pending.map(|(jid, _)| match roster.get(jid).and_then(|it| it.request) {
         Some((tag_len, bytes)) => RoutedStanza::restored(Kind::Presence, tag_len, bytes),
         None => presence_of(Subscription::Subscribe.as_str(), jid, user.as_str()),
     });
@@ -115,8 +118,8 @@ pub(in crate::modules) fn pending_requests(
 fn may_ask(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
     router.user_state(THIS, user).is_none_or(|roster| {
         roster.len() < STRANGERS
-            || roster.contains_key(jid)
-            || roster.values().filter(|it| !it.listed).count() < STRANGERS
+            || roster.flags(jid).is_some()
+            || roster.all_flags().filter(|(_, it)| !it.listed).count() < STRANGERS
     })
 }
 

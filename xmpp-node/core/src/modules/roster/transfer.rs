@@ -1,7 +1,7 @@
 //! Imports and exports a roster.
 
-use super::items::{CONTACTS, Contact, Effect, GROUPS};
-use super::{THIS, change_contact, check_space, stored, versions};
+use super::items::{CONTACTS, Contact, Effect, GROUPS, Roster};
+use super::{THIS, change_contact, check_space, versions};
 use crate::jid::BareJid;
 use crate::router::{ConfigureError, Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -47,7 +47,7 @@ pub(in crate::modules) fn import(
     for (jid, new) in contacts {
         let old = cx.user_state(THIS, user).and_then(|it| it.get(&jid));
         // Exports list a request apart from the item of its sender.
-        let new = match old {
+        let new = match &old {
             Some(_) if !replaces => continue,
             Some(old) if !new.listed => Contact {
                 pending_in: !old.from,
@@ -67,7 +67,7 @@ pub(in crate::modules) fn import(
             },
             None => new,
         };
-        if old == Some(&new) {
+        if old.as_ref() == Some(&new) {
             continue;
         }
         if check_space(cx, user, &jid).is_err() {
@@ -87,7 +87,10 @@ pub(in crate::modules) fn import(
 }
 
 pub(in crate::modules) fn export(router: &Router, user: BareJid<'_>) -> Vec<(String, Contact)> {
-    let all = stored(router, user);
-    all.map(|(jid, contact)| (jid.clone(), contact.clone()))
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(Roster::iter);
+    all.map(|(jid, contact)| (jid.to_owned(), contact))
         .collect()
 }

@@ -99,7 +99,7 @@ pub(super) fn push(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
     let version = Version(cx.position());
     cx.change_user(THIS, user, |roster| {
         roster.version = version;
-        let Some(mut contact) = roster.get(jid).filter(|it| it.listed).cloned() else {
+        let Some(mut contact) = roster.get(jid).filter(|it| it.listed) else {
             roster.last_removal = version;
             return;
         };
@@ -116,7 +116,7 @@ pub(super) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
         return;
     };
     let stored = roster.get(jid).filter(|it| it.listed);
-    let item = match shared_item(cx, user, jid, stored).as_ref().or(stored) {
+    let item = match shared_item(cx, user, jid, stored.as_ref()).or(stored) {
         Some(contact) => contact.item(jid),
         None => element("item")
             .attr("jid", jid)
@@ -148,7 +148,7 @@ fn as_seen(router: &Router, user: BareJid<'_>, known: Option<Version>) -> Option
         return Some(roster);
     }
     for jid in shared_roster::colleagues(router, user) {
-        if let Some(item) = shared_item(router, user, jid, roster.get(jid)) {
+        if let Some(item) = shared_item(router, user, jid, roster.get(jid).as_ref()) {
             roster.put(jid, item);
         }
     }
@@ -170,7 +170,7 @@ fn query(router: &Router, version: Version, items: Xml) -> Xml {
 
 /// The contacts that changed after a version, oldest change first. `None` if there are too many, or if a contact may have been
 /// removed since.
-fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&String, &Contact)>> {
+fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&str, Contact)>> {
     if known < roster.last_removal || known > roster.version {
         return None;
     }
@@ -182,7 +182,7 @@ fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&String, &Conta
 }
 
 /// The contacts that the user sees.
-fn listed(roster: &Roster) -> impl Iterator<Item = (&String, &Contact)> {
+fn listed(roster: &Roster) -> impl Iterator<Item = (&str, Contact)> {
     roster.iter().filter(|(_, contact)| contact.listed)
 }
 

@@ -45,6 +45,7 @@ use serde::{Deserialize, Serialize};
 
 use self::conversation::{Conversation, Request};
 use crate::router::{Bridge, ChecksummedMap, Session, SessionId};
+use crate::shared_map::SharedMap;
 
 /// Sessions that a shared bridge may have at the same time, including those that wait to be
 /// resumed. A further connection is refused with `conflict`.
@@ -193,7 +194,7 @@ impl Index {
 /// Builds the indices of all shared bridges, which a snapshot does not contain.
 pub(crate) fn build_indices(
     bridges: &mut BTreeMap<String, Bridge>,
-    sessions: &BTreeMap<SessionId, Session>,
+    sessions: &SharedMap<SessionId, Session>,
 ) {
     for (id, session) in sessions {
         let index = index_of(bridges, session.name.as_str());

@@ -13,8 +13,9 @@ use super::{Blocking, Carbons, ClientOptions, Presence, PrivateXml, Rosters, opt
 use crate::module::{Listed, Module};
 use crate::modules::muc::Muc;
 use crate::modules::muc::snapshot::{StoredLeaves, StoredRooms, StoredSharedNicks};
-use crate::router::snapshot::metadata::{Metadata, write_texts};
-use crate::router::snapshot::{decode, malformed, read_framed, take, take_level, write_framed};
+use crate::router::snapshot::metadata::{self, Metadata, write_texts};
+use crate::router::snapshot::section::{SectionReader, write_section};
+use crate::router::snapshot::{malformed, read_level};
 use crate::router::{AnonymousUser, Level, Router, SessionId};
 
 type ByName<M> = Vec<(String, <M as Module>::User)>;
@@ -38,7 +39,7 @@ pub(in crate::router) fn write(router: &Router, out: &mut dyn Write) -> io::Resu
         set.map(|(name, state)| (name.to_owned(), state.clone()))
             .collect()
     }
-    let metadata = Metadata::new(
+    let metadata = metadata::of(
         router,
         |it| (Presence::session(&it.slots), Rosters::session(&it.slots)),
         |jid, it| (jid.local(), Rosters::user(&it.slots)),
@@ -59,26 +60,26 @@ pub(in crate::router) fn write(router: &Router, out: &mut dyn Write) -> io::Resu
     };
     out.write_all(&[5 + level.0.min(3) as u8])?;
     match level.0 {
-        0 => write_framed(out, &metadata),
-        1 => write_framed(out, &(level, metadata)),
-        2 => write_framed(out, &(level, metadata, additions)),
-        _ => write_framed(out, &(level, metadata, additions, StoredLeaves::new(rooms))),
+        0 => write_section(out, &metadata),
+        1 => write_section(out, &(level, metadata)),
+        2 => write_section(out, &(level, metadata, additions)),
+        _ => write_section(out, &(level, metadata, additions, StoredLeaves::new(rooms))),
     }?;
     write_texts(router, out)
 }
 
 pub(in crate::router) fn read(version: u8, input: &mut dyn Read) -> io::Result<Router> {
-    let bytes = read_framed(input)?;
-    let (level, rest) = match version {
+    let mut section = SectionReader::open(input)?;
+    let level = match version {
         ..5 => return Err(malformed("unknown version of snapshot")),
-        5 => (Level(0), &bytes[..]),
-        _ => take_level(&bytes)?,
+        5 => Level(0),
+        _ => read_level(&mut section)?,
     };
-    let (metadata, rest): (Metadata<_, _>, _) = take(rest)?;
+    let metadata: Metadata<_, _> = section.value()?;
     let (additions, departed): (Additions, StoredLeaves) = match version {
-        ..7 => decode(rest).map(|()| Default::default())?,
-        7 => (decode(rest)?, StoredLeaves::default()),
-        _ => decode(rest)?,
+        ..7 => section.last_value().map(|()| Default::default())?,
+        7 => (section.last_value()?, StoredLeaves::default()),
+        _ => section.last_value()?,
     };
     let mut router = metadata.restore(
         input,

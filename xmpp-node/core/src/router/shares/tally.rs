@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::{GUESTS, Held, Party};
 use crate::jid::BareJid;
 use crate::router::{Shared, checksum};
+use crate::shared_map::SharedMap;
 
 /// The amounts of parties and of domains. None of them is 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tally {
-    parties: Shared<BTreeMap<String, u64>>,
-    domains: BTreeMap<String, u64>,
+    parties: SharedMap<String, u64>,
+    domains: SharedMap<String, u64>,
     checksum: u64,
 }
 
@@ -46,7 +47,7 @@ impl Tally {
     pub(crate) fn absorb(&mut self, other: &Self, minimum: u64, age: impl Fn(u64) -> u64) {
         let old = std::mem::take(self);
         for (into, from) in [
-            (self.parties.to_mut(), [&*old.parties, &*other.parties]),
+            (&mut self.parties, [&old.parties, &other.parties]),
             (&mut self.domains, [&old.domains, &other.domains]),
         ] {
             for (name, amount) in from.into_iter().flatten().filter(|(_, it)| **it >= minimum) {
@@ -67,7 +68,7 @@ impl Tally {
 
     /// The same without the domain.
     pub(crate) fn change_named(&mut self, name: &str, sizes: (u64, u64)) {
-        change(self.parties.to_mut(), &mut self.checksum, name, sizes);
+        change(&mut self.parties, &mut self.checksum, name, sizes);
     }
 
     /// The same only for the domain of a user, or for all guests. The user's own amount can be read from its state.
@@ -79,7 +80,12 @@ impl Tally {
     }
 }
 
-fn change(map: &mut BTreeMap<String, u64>, sum: &mut u64, name: &str, (before, after): (u64, u64)) {
+fn change(
+    map: &mut SharedMap<String, u64>,
+    sum: &mut u64,
+    name: &str,
+    (before, after): (u64, u64),
+) {
     if before == after {
         return;
     }

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::malformed;
+use super::section::Sequence;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{SessionSlots, UserSlots};
 use crate::router::bridges::shared::{SharedSession, build_indices};
@@ -22,9 +23,13 @@ use crate::router::{
 /// No stanza is longer. The bound protects a reader from damaged lengths.
 const TEXT_BYTES: usize = 16 << 20;
 
-/// The kernel's state without the texts of queued stanzas.
+/// The kernel's state without the texts of queued stanzas, as it is read.
+pub(in crate::router) type Metadata<S, U> =
+    Layout<Vec<(SessionId, SessionMetadata<S>)>, Vec<(String, UserMetadata<U>)>>;
+
+/// The fields of [`Metadata`], for any sequences of sessions and users.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::router) struct Metadata<S, U> {
+pub(in crate::router) struct Layout<Sessions, Users> {
     cluster: String,
     domain: String,
     limits: Limits,
@@ -32,15 +37,15 @@ pub(in crate::router) struct Metadata<S, U> {
     nodes: BTreeMap<u64, NodeRecord>,
     removed_nodes: Vec<NodeRun>,
     bridges: BTreeMap<String, Bridge>,
-    sessions: Vec<(SessionId, SessionMetadata<S>)>,
+    sessions: Sessions,
     /// By their bare JIDs, or before version 9 by their localparts.
-    users: Vec<(String, UserMetadata<U>)>,
+    users: Users,
     removed_generation: u32,
     ledger: Ledger,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct SessionMetadata<S> {
+pub(in crate::router) struct SessionMetadata<S> {
     name: Jid,
     managed: bool,
     counter_base: CounterBase,
@@ -59,21 +64,22 @@ struct SessionMetadata<S> {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct UserMetadata<U> {
+pub(in crate::router) struct UserMetadata<U> {
     credentials: SealedSecret,
     sessions: ChecksummedMap<String, SessionId>,
     offline: Vec<ItemHead>,
     added: U,
 }
 
-impl<S, U> Metadata<S, U> {
-    pub(in crate::router) fn new<'a>(
-        router: &'a Router,
-        of_session: impl Fn(&'a Session) -> S,
-        of_user: impl Fn(BareJid<'a>, &'a User) -> (&'a str, U),
-    ) -> Self {
+/// The [`Metadata`] of a state for writing. It converts one session or user at a time.
+pub(in crate::router) fn of<'a, S: Serialize, U: Serialize>(
+    router: &'a Router,
+    of_session: impl Fn(&'a Session) -> S + Copy,
+    of_user: impl Fn(BareJid<'a>, &'a User) -> (&'a str, U) + Copy,
+) -> impl Serialize {
+    let sessions = move || {
         let mut is_first = first_occurrences(router);
-        let sessions = router.sessions().map(|(id, session)| {
+        router.sessions().map(move |(id, session)| {
             let heads = session
                 .queue
                 .items()
@@ -96,8 +102,10 @@ impl<S, U> Metadata<S, U> {
                 items: heads.collect(),
             };
             (id, metadata)
-        });
-        let users = router.users.iter().map(|(jid, user)| {
+        })
+    };
+    let users = move || {
+        router.users.iter().map(move |(jid, user)| {
             let (name, added) = of_user(jid, user);
             let metadata = UserMetadata {
                 credentials: (*user.credentials).clone(),
@@ -109,24 +117,26 @@ impl<S, U> Metadata<S, U> {
                     .collect(),
                 added,
             };
-            (name.to_owned(), metadata)
-        });
-        let bridge = |(domain, bridge): (&String, &Bridge)| (domain.clone(), bridge.outline());
-        Self {
-            cluster: router.cluster.clone(),
-            domain: router.domain.clone(),
-            limits: router.limits,
-            configuration_generation: router.configuration_generation,
-            nodes: router.nodes.clone(),
-            removed_nodes: router.removed_nodes.clone(),
-            bridges: router.bridges.iter().map(bridge).collect(),
-            sessions: sessions.collect(),
-            users: users.collect(),
-            removed_generation: router.removed_generation,
-            ledger: router.ledger,
-        }
+            (name, metadata)
+        })
+    };
+    let bridge = |(domain, bridge): (&String, &Bridge)| (domain.clone(), bridge.outline());
+    Layout {
+        cluster: router.cluster.clone(),
+        domain: router.domain.clone(),
+        limits: router.limits,
+        configuration_generation: router.configuration_generation,
+        nodes: router.nodes.clone(),
+        removed_nodes: router.removed_nodes.clone(),
+        bridges: router.bridges.iter().map(bridge).collect(),
+        sessions: Sequence(router.sessions.len(), sessions),
+        users: Sequence(router.users.len(), users),
+        removed_generation: router.removed_generation,
+        ledger: router.ledger,
     }
+}
 
+impl<S, U> Metadata<S, U> {
     /// Reads the texts, and builds the kernel's state with all that is derived from it.
     pub(in crate::router) fn restore(
         self,

@@ -89,7 +89,8 @@ fn crowd(sessions: u128) -> Router {
 fn with_rooms_and_devices() -> Router {
     let (mut router, other) = (everything(), rooms());
     router.level = Level(2);
-    for (id, mut session) in other.sessions {
+    for (id, session) in &other.sessions {
+        let mut session = session.clone();
         *Carbons::session_mut(&mut session.slots) = true;
         *Blocking::session_mut(&mut session.slots) = true;
         session.detach_seconds = 3600;

@@ -1,6 +1,6 @@
-//! What a new user does not inherit from a removed one of the same name.
+//! What a new user does not inherit from a removed one of the same name, and which erasures make nodes scrub their logs.
 
-use super::rooms::{Place, ROOM};
+use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
 use crate::jid::BareJid;
 use crate::modules::{disabled_chat, incarnation, muc, web_accounts};
@@ -44,6 +44,38 @@ fn each_user_of_a_name_has_its_own_occupant_id_from_level_6_on() {
             assert_eq!(
                 [before[0] != after[0], before[1] != after[1]],
                 [false, is_new]
+            );
+        }
+    }
+}
+
+#[test]
+fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
+    let remove_service = muc::Command::RemoveService(ROOMS.to_owned());
+    for command in [
+        None,
+        Some(Command::DestroyRoom { room: "hall" }),
+        Some(remove_service.into()),
+        Some(serve("other.example.test")),
+    ] {
+        for level in [Level::V0_3, Level::V0_4] {
+            let mut place = Place::with_room(&["ann"]);
+            place.harness.router.level = level;
+            let end_session = Command::Detach {
+                session: id(session("ann")),
+                stream: place.streams[0],
+                closed: true,
+            };
+            place
+                .harness
+                .propose(2, command.as_ref().unwrap_or(&end_session));
+            let (router, index) = (&place.harness.router, place.harness.index);
+            assert_eq!(router.rooms().count(), 0, "{command:?}");
+            let is_requested = command.is_some() && level == Level::V0_4;
+            assert_eq!(
+                incarnation::removed_at(router),
+                if is_requested { index } else { 0 },
+                "{command:?}"
             );
         }
     }

@@ -166,7 +166,7 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
             "{name}"
         );
         assert_eq!(
-            M::session(&again.sessions[&id(session("ann"))].slots),
+            M::session(&again.session(id(session("ann"))).expect("a session").slots),
             M::session(client),
             "{name}"
         );

@@ -73,6 +73,50 @@ fn a_restored_state_is_the_same_and_goes_on_alike() {
 }
 
 #[test]
+fn a_clone_shares_users_and_sessions_and_keeps_its_state() {
+    let mut place = Place::new();
+    let (clone, bytes) = (
+        place.harness.router.clone(),
+        snapshot(&place.harness.router),
+    );
+    let router = &place.harness.router;
+    let mut sessions = router.sessions();
+    assert!(sessions.all(|(id, it)| {
+        clone
+            .session(id)
+            .is_some_and(|other| std::ptr::eq(it, other))
+    }));
+    drop(sessions);
+    place.presence(0, "x@c.example.test/r", "");
+    change_user(&mut place.harness.router, "u", |user| {
+        drop(user.sessions.pop_first())
+    });
+    let is_shared = |name| {
+        let [one, other] = [&place.harness.router, &clone].map(|it| it.user(name).expect("a user"));
+        std::ptr::eq(one, other)
+    };
+    assert_eq!(["u", "v"].map(is_shared), [false, true]);
+    assert_eq!(snapshot(&clone), bytes);
+}
+
+#[test]
+fn the_totals_are_the_sums_over_all_users() {
+    let mut router = richer();
+    change_user(&mut router, "v", |user| drop(user.offline.pop()));
+    let sum = |of: fn(&User) -> usize| router.users().map(|(_, it)| of(it)).sum::<usize>();
+    let totals = router.user_totals();
+    assert_eq!(
+        [totals.users, totals.sessions, totals.offline_stanzas],
+        [
+            sum(|_| 1),
+            sum(|it| it.sessions.len()),
+            sum(|it| it.offline.len())
+        ]
+    );
+    assert!(totals.sessions > 0 && totals.offline_stanzas > 0);
+}
+
+#[test]
 fn a_snapshot_that_is_cut_or_has_a_tail_is_malformed() {
     let bytes = snapshot(&rich().router);
     for len in 0..bytes.len() {
@@ -202,8 +246,8 @@ fn a_digest_differs_by_whatever_differs() {
     }
     fn contact(router: &mut Router, change: impl FnOnce(&mut Contact)) {
         roster(router, |roster| {
-            let (jid, found) = roster.first_key_value().expect("a contact");
-            let (jid, mut found) = (jid.clone(), found.clone());
+            let (jid, found) = roster.iter().next().expect("a contact");
+            let (jid, mut found) = (jid.to_owned(), found);
             change(&mut found);
             roster.put(&jid, found);
         });
@@ -299,8 +343,8 @@ fn a_digest_differs_by_whatever_differs() {
         |router| contact(router, |contact| contact.changed = Version::default()),
         |router| {
             roster(router, |roster| {
-                let (jid, contact) = roster.first_key_value().expect("a contact");
-                let (jid, contact) = (jid.clone(), contact.clone());
+                let (jid, contact) = roster.iter().next().expect("a contact");
+                let (jid, contact) = (jid.to_owned(), contact);
                 roster.put(&jid, Contact::default());
                 roster.put("other@example.test", contact);
             });
@@ -361,7 +405,7 @@ pub(super) fn everything() -> Router {
         };
         session.unconfirmed = true;
     }
-    router.contested = router.sessions.keys().copied().collect();
+    router.contested = router.sessions().map(|(id, _)| id).collect();
     for bridge in router.bridges.values_mut() {
         bridge.limits.queue_stanzas = 300;
     }
