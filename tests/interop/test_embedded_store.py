@@ -109,6 +109,37 @@ async def test_another_node_answers_with_all_that_was_accepted_also_while_the_se
     await aside(cluster.settled)
 
 
+async def test_reading_writes_no_rows_to_the_log_and_another_node_repeats_the_answers(cluster: StoreCluster) -> None:
+    ann, bob = cluster.users()
+    _, first, second = await aside(cluster.settled)
+    sender, bodies = await cluster.login(ann, second), [f"reread {number}" for number in range(5)]
+    await say(sender, bob, bodies)
+    sender.send(f"<iq type='set' id='card'><vCard xmlns='vcard-temp'><DESC>reread {'x' * 5000}</DESC></vCard></iq>")
+    await sender.fence(sender.jid, DOMAIN)
+    await aside(cluster.drain)
+
+    def copies() -> int:
+        return sum(path.read_bytes().count(b"reread") for path in (first.directory / "data/log").iterdir())
+
+    async def read(stream: Stream) -> None:
+        assert await archive(stream, has_asked=True) == bodies
+        assert (await stream.next()).findtext(".//{vcard-temp}DESC") == f"reread {'x' * 5000}"
+
+    reader, before = await cluster.login(bob, first), copies()
+    previd = await reader.enable()
+    reader.obedient = False
+    ask(reader)
+    reader.send(f"<iq type='get' id='card' to='{ann}'><vCard xmlns='vcard-temp'/></iq>")
+    while (await reader.next()).get("id") != "card":
+        pass
+    assert copies() == before > 0
+    first.kill()
+    resumed = await Stream.proved(second, bob, PASSWORD)
+    assert (await resumed.resume(previd, 0)).tag.endswith("}resumed")
+    await read(resumed)
+    await cluster.whole()
+
+
 async def test_an_erased_word_is_in_no_file(cluster: StoreCluster) -> None:
     ann, bob = cluster.users()
     await say(await cluster.login(ann, cluster.nodes[0]), bob, ["unforgettable"] * 50)

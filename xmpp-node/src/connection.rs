@@ -19,6 +19,7 @@
 
 mod authentication;
 mod bound;
+mod completion;
 mod context;
 mod delivery;
 mod ending;

@@ -2,7 +2,7 @@
 //!
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
 //! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot write.
-//! - [`lookups`] answers the lookups of this node's sessions, by [`reading`]. [`remote`] asks and answers other members.
+//! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their [`pages`]. [`remote`] asks and answers other members.
 //! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the free space for shares.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
 //! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
@@ -22,6 +22,7 @@ mod full;
 pub(crate) mod gap;
 mod lookups;
 mod moving;
+mod pages;
 mod reading;
 mod remote;
 pub mod s3;
@@ -76,6 +77,7 @@ pub struct Store {
     /// Ends the writer's wait for more records.
     hurry: Notify,
     lanes: Lanes,
+    pages: Mutex<pages::Pages>,
 }
 
 /// What the writer tells the others.
@@ -139,6 +141,7 @@ impl Store {
             shared: Mutex::default(),
             written: watch::Sender::new(0),
             hurry: Notify::new(),
+            pages: Mutex::default(),
             lanes: Lanes {
                 pages: lane(2),
                 scans: lane(2),

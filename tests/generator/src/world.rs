@@ -201,7 +201,13 @@ impl World {
             } else {
                 self.store.query(&lookup.query)
             };
-            self.propose(store::Command::Answer(lookup.session, number, answer));
+            let page = answer.as_ref().ok().filter(|_| choices.one_in(2));
+            self.propose(
+                match page.and_then(|it| store::outline(&self.router, lookup, it)) {
+                    Some(outline) => store::Command::Defer(lookup.session, number, outline),
+                    None => store::Command::Answer(lookup.session, number, answer),
+                },
+            );
             self.deliver(choices);
         }
         if store::journal(&self.router).trimmed() < self.store.cursor {

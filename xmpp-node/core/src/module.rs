@@ -17,7 +17,7 @@ pub(crate) use self::list::{Entry, Listed, modules};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::store::Owners;
+use crate::modules::store::{Completion, Deferred, Lookup, Owners, Page, Rows};
 use crate::router::{
     ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, Tally,
 };
@@ -177,6 +177,16 @@ pub(crate) trait Module: Copy {
 
     /// Adds its collections in the store. **A module that creates collections must implement this**, or a gap erases their rows.
     fn collections(router: &Router, owners: &mut Owners) {}
+
+    /// The part of a page that it needs to queue a [`Deferred`] reply to its lookup. Without that, the rows go through the log.
+    fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
+        None
+    }
+
+    /// Completes a reply that it has deferred. It must not need a query whose answer it has just got.
+    fn complete(router: &Router, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
+        None
+    }
 
     /// The daily quota of a user in the store, in bytes, and the retention of rows in days.
     fn storage_limits(router: &Router) -> Option<(u64, Option<u32>)> {

@@ -14,6 +14,7 @@ use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
+use super::completion::Completer;
 use super::context::rates;
 use super::fan_out::{Turn, is_large};
 use super::flood::Flood;
@@ -58,6 +59,8 @@ pub(super) struct Bound {
     /// Whether the stanzas in the packer may be proposed.
     pub(super) turn: Turn,
     pub(super) scratch: String,
+    /// Exists while deferred replies are being delivered.
+    pub(super) completer: Option<Box<Completer>>,
     /// Where our last question to the peer ends, in bytes of the stream, until the socket has taken it.
     pub(super) question_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.

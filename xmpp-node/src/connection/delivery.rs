@@ -7,13 +7,15 @@
 //! Many stanzas are copied into one buffer, although each could be a slice of a vectored write: TLS cuts records of 16
 //! KiB out of a buffer, while slices would make smaller records and more system calls.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use bytes::BytesMut;
 use xmpp_core::modules::archive;
+use xmpp_core::modules::store::Deferred;
 use xmpp_core::ns;
 use xmpp_core::router::{Item, Level, Router, Session};
-use xmpp_core::stanza::Kind;
+use xmpp_core::stanza::{Kind, RoutedStanza};
 use xmpp_core::xml::element;
 
 use crate::replication::meter::LARGE_STANZA;
@@ -21,28 +23,45 @@ use crate::replication::meter::LARGE_STANZA;
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;
 
-/// Appends the stanzas after `cursor` to `out`, until it holds [`FILL_BYTES`]. Returns the position of the last one.
+/// Appends the stanzas after `cursor` to `out`, until it holds [`FILL_BYTES`]. Returns the position of the last one, and whether
+/// a large one was among them. It stops early at a deferred reply that `complete` cannot make yet.
 ///
 /// A message or presence gets a `<stanza-id/>` (XEP-0359), by which the receiver recognises repeated stanzas. If it
 /// waited for a stream, it also gets a `<delay/>` (XEP-0203), unless it has one already: that tells when it was sent, and
 /// there may be only one. An IQ gets neither, since it has exactly one child (RFC
 /// 6120, 8.2.3); a repeated IQ is recognised by its `from` and `id`.
 pub(super) fn fill(
-    router: &Router,
-    session: &Session,
+    (router, session): (&Router, &Session),
     cursor: u64,
-    out: &mut BytesMut,
-    scratch: &mut String,
-) -> u64 {
-    let mut position = cursor;
+    (out, scratch): (&mut BytesMut, &mut String),
+    mut complete: impl FnMut(u64, &Deferred) -> Option<RoutedStanza>,
+) -> (u64, bool) {
+    let (mut position, mut has_large_stanza) = (cursor, false);
     for item in session.queue.after(cursor) {
         if out.len() >= FILL_BYTES {
             break;
         }
+        let Some(item) = completed(item, |it| complete(position + 1, it)) else {
+            break;
+        };
         position += 1;
-        write(router, session, (position, item), out, scratch);
+        has_large_stanza |= item.stanza.bytes.len() >= LARGE_STANZA;
+        write(router, session, (position, &item), out, scratch);
     }
-    position
+    (position, has_large_stanza)
+}
+
+/// The item with the stanza that it stands for.
+fn completed(
+    item: &Item,
+    complete: impl FnOnce(&Deferred) -> Option<RoutedStanza>,
+) -> Option<Cow<'_, Item>> {
+    let Some(deferred) = Deferred::of(&item.stanza) else {
+        return Some(Cow::Borrowed(item));
+    };
+    let mut item = item.clone();
+    item.stanza = complete(&deferred)?;
+    Some(Cow::Owned(item))
 }
 
 /// Whether a large stanza begins in the [`FILL_BYTES`] after `cursor`.
@@ -59,8 +78,13 @@ pub(super) fn has_large_stanza(session: &Session, cursor: u64) -> bool {
 /// Appends the stanzas after the first of these positions and up to the second, like [`fill`].
 pub(super) fn copy(router: &Router, session: &Session, positions: Range<u64>, out: &mut BytesMut) {
     let mut scratch = String::new();
-    for item in (positions.start + 1..=positions.end).zip(session.queue.after(positions.start)) {
-        write(router, session, item, out, &mut scratch);
+    for (position, item) in
+        (positions.start + 1..=positions.end).zip(session.queue.after(positions.start))
+    {
+        // Replies are deferred only if the client asked before its first request was recorded. It must ask again.
+        if let Some(item) = completed(item, |it| Some(it.unavailable())) {
+            write(router, session, (position, &item), out, &mut scratch);
+        }
     }
 }
 
@@ -216,7 +240,8 @@ mod tests {
         );
         let session = log.router.session(SessionId(1)).expect("bound");
         let mut out = BytesMut::new();
-        let end = fill(&log.router, session, 0, &mut out, &mut String::new());
+        let buffers = (&mut out, &mut String::new());
+        let (end, _) = fill((&log.router, session), 0, buffers, |_, _| None);
         assert_eq!(end, 4, "three messages and the presence");
         let out = String::from_utf8(out.to_vec()).expect("text");
         let messages: Vec<&str> = out.split_inclusive("</message>").take(3).collect();

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use tokio::time::Instant;
 use tracing::{debug, info};
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
@@ -209,16 +210,20 @@ impl ServedSession {
         Self::Asked(asked)
     }
 
-    /// Waits for a change of the session, or for its turn. Cancel-safe.
+    /// Waits for a change of the session, for its turn, or for rows of the store. Cancel-safe.
     pub(super) async fn changed(&mut self) {
         match self {
             Self::Nothing => std::future::pending().await,
             Self::Asked(asked) => asked.signal.changed().await,
-            Self::Bound(bound) if bound.turn.is_later() => tokio::select! {
-                () = bound.signal.changed() => {}
-                () = bound.turn.come() => {}
-            },
-            Self::Bound(bound) => bound.signal.changed().await,
+            Self::Bound(bound) => {
+                let reading = bound.completer.as_mut().filter(|it| it.is_reading());
+                let reading = OptionFuture::from(reading.map(|it| it.read()));
+                tokio::select! {
+                    () = bound.signal.changed() => {}
+                    () = bound.turn.come(), if bound.turn.is_later() => {}
+                    Some(()) = reading => {}
+                }
+            }
         }
     }
 
@@ -301,6 +306,7 @@ impl ServedSession {
                     packer: StanzaPacker::default(),
                     turn: Turn::default(),
                     scratch: String::new(),
+                    completer: None,
                     question_end: None,
                     acknowledge: None,
                     acknowledged: session.queue.confirmed(),

@@ -10,7 +10,6 @@ use xmpp_core::stream::client_state::Next;
 use super::bound::Bound;
 use super::outgoing::Outgoing;
 use super::{StreamContext, delivery};
-use crate::replication::meter::LARGE_STANZA;
 use crate::runtime::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
@@ -50,11 +49,18 @@ impl Bound {
             let cursor = self.confirmation.written();
             let next = session.map(|session| self.client_state.next(&session.queue, cursor));
             if let (Some(session), Some(Next::Write)) = (session, next) {
-                let position =
-                    delivery::fill(&router, session, cursor, &mut out.bytes, &mut self.scratch);
-                out.has_large_stanza |=
-                    out.len() >= LARGE_STANZA && delivery::has_large_stanza(session, cursor);
+                let (position, has_large_stanza) = delivery::fill(
+                    (&router, session),
+                    cursor,
+                    (&mut out.bytes, &mut self.scratch),
+                    |position, item| {
+                        let completer = self.completer.get_or_insert_default();
+                        completer.complete((&context.store, &router, session), position, item)
+                    },
+                );
+                out.has_large_stanza |= has_large_stanza;
                 self.more = position < session.queue.end();
+                self.completer.take_if(|_| !self.more);
                 drop(router);
                 let confirmed = self.confirmation.wrote(position);
                 self.acknowledge = confirmed.or(self.acknowledge);

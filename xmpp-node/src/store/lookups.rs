@@ -3,7 +3,9 @@
 //! Each sender has one query under way, and all guests count as one. So one that asks much delays another by one query at most. Lookups are part of the state, so
 //! the node at which a session is resumed finds those that are left.
 //!
-//! Bounds: answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
+//! If the reply can be [deferred](xmpp_core::modules::store::Deferred), only an outline of the page is proposed, and the node keeps the rows.
+//!
+//! Bounds: other answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
 //! proposes at most [`BYTES_PER_SECOND`]. [`SESSIONS`] bounds the pages that wait for that.
 
 use std::collections::BTreeSet;
@@ -17,11 +19,12 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
-use xmpp_core::modules::store::{Command, Failure, Query, journal};
-use xmpp_core::router::{self, Router, SessionId};
+use xmpp_core::modules::store::{Answer, Command, Failure, Query, journal, outline};
+use xmpp_core::router::{self, Router, Session, SessionId, Traffic};
 
-use super::{QUERY_TIMEOUT, Store};
-use crate::runtime::ticks;
+use super::{QUERY_TIMEOUT, Store, pages};
+use crate::replication::meter::{Account, Cost};
+use crate::runtime::{lock, ticks};
 
 const WINDOW: u32 = 256 << 10;
 const BYTES_PER_SECOND: f64 = 8e6;
@@ -132,7 +135,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             }
         };
         let is_answered = answer != Err(Failure::Unavailable);
-        let command = router::Command::from(Command::Answer(session, number, answer)).encode();
+        let command = store.command_for(&account, (session, number), answer);
+        let command = router::Command::from(command).encode();
         let permit = share.take(command.len()).await;
         let (request, applied) = (
             store.proposals.push(command, Bytes::new()),
@@ -151,6 +155,66 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
     }
     applying.join_all().await;
     session
+}
+
+impl Store {
+    /// The command that ends a lookup. If that has only an outline, the page is kept for the session's stream.
+    fn command_for(
+        &self,
+        account: &Account,
+        (session, number): (SessionId, u64),
+        answer: Answer,
+    ) -> Command {
+        let router = self.applied.router();
+        let lookup = journal(&router).next_lookup(session, number - 1);
+        if let (Some((_, lookup)), Ok(page)) = (lookup.filter(|it| it.0 == number), &answer)
+            && let Some(outline) = outline(&router, lookup, page)
+        {
+            charge(account, &answer);
+            lock(&self.pages).insert(number, lookup.query.clone(), answer);
+            return Command::Defer(session, number, outline);
+        }
+        Command::Answer(session, number, answer)
+    }
+
+    /// Takes the query and the page of a lookup, if this node still has them.
+    pub(crate) fn take_page(&self, lookup: u64) -> Option<(Query, Answer)> {
+        lock(&self.pages).take(lookup)
+    }
+
+    /// The account that pays for the queries of a session.
+    pub(crate) fn account(&self, router: &Router, session: &Session) -> Arc<Account> {
+        self.applied.meter().open(router, session.name.bare_str())
+    }
+
+    /// Reads rows for a deferred reply whose page this node does not have.
+    pub(crate) async fn read_again(&self, account: &Account, cursor: u64, query: &Query) -> Answer {
+        let turn = account.query_turn().await;
+        let mut asking = pin!(self.query_until(cursor, query, Instant::now() + QUERY_TIMEOUT));
+        let early = timeout(TURN, &mut asking).await;
+        drop(turn);
+        let answer = match early {
+            Ok(answer) => answer,
+            Err(_) => asking.await,
+        };
+        charge(account, &answer);
+        answer
+    }
+}
+
+/// Charges a sender for reading and delivering rows that `apply` does not see.
+fn charge(account: &Account, answer: &Answer) {
+    let bytes = pages::size(answer) as u64;
+    let traffic = Traffic {
+        read_bytes: bytes,
+        queued_bytes: bytes,
+        ..Traffic::default()
+    };
+    let cost = Cost {
+        traffic,
+        ..Cost::default()
+    };
+    account.charge(cost, None, Instant::now());
 }
 
 impl Share {

@@ -4,6 +4,7 @@ use bytes::BytesMut;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::password;
+use xmpp_core::modules::store::{Completion, Deferred};
 use xmpp_core::ns;
 use xmpp_core::router::{AnonymousClaims, Command, OnConflict, SessionId, StanzaPacker};
 use xmpp_core::stanza::{Kind, RoutedStanza, Stanza};
@@ -158,10 +159,9 @@ impl World {
             let items = session.queue.after(session.queue.confirmed());
             let written: Vec<_> = items
                 .map(|it| {
-                    let mut out = BytesMut::new();
-                    it.stanza
-                        .write_delivery(&mut out, session.address_for(&it.stanza), b"");
-                    (it.stanza.clone(), out)
+                    let (stanza, mut out) = (self.completed(&it.stanza), BytesMut::new());
+                    stanza.write_delivery(&mut out, session.address_for(&stanza), b"");
+                    (stanza, out)
                 })
                 .collect();
             self.propose(Command::Acknowledge {
@@ -175,6 +175,21 @@ impl World {
                 self.learn(text);
                 self.receive(id, &stanza, choices);
             }
+        }
+    }
+
+    /// The stanza that a node delivers for a queued one.
+    fn completed(&self, stanza: &RoutedStanza) -> RoutedStanza {
+        let Some(item) = Deferred::of(stanza) else {
+            return stanza.clone();
+        };
+        let mut completion = item.complete(&self.router, None);
+        if let Completion::Needs(query) = &completion {
+            completion = item.complete(&self.router, Some((query, &self.store.query(query))));
+        }
+        match completion {
+            Completion::Ready(stanza) | Completion::Failed(stanza) => stanza,
+            Completion::Needs(query) => panic!("a reply needs a second query: {query:?}"),
         }
     }
 

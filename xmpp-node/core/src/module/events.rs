@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::store::{Answer, Collection, Lookup, RowId};
+use crate::modules::store::{Answer, Collection, Lookup, Page, RowId};
 use crate::modules::{blocking, erasure, muc};
 use crate::router::{SessionId, TokenClaims};
 use crate::stanza::RoutedStanza;
@@ -40,6 +40,8 @@ pub(crate) enum Event<'a> {
     Room(BareJid<'a>, muc::RoomEvent<'a>),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
+    /// A node has read the rows for the lookup with this number, and proposed only their [outline](super::Module::outline).
+    Deferred(&'a Lookup, u64, &'a Page),
     /// A domain of users has got new settings, or was removed.
     DomainChanged(&'a str),
     /// The erasure of a target takes a step. The module that has its data acts on it.

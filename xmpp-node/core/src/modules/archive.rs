@@ -35,7 +35,9 @@ use self::preferences::Preferences;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
-use super::store::{self, Change, Collection, Content, Owners};
+use super::store::{
+    self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
+};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{
@@ -198,8 +200,19 @@ impl Module for Archive {
         }
     }
 
+    fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
+        results::outline(lookup, page)
+    }
+
+    fn complete(_: &Router, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
+        results::complete(item, rows)
+    }
+
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
+            Event::Deferred(lookup, number, outline) if results::is_for_page(lookup) => {
+                results::defer(cx, lookup, number, outline);
+            }
             Event::Answered(lookup, answer)
                 if lookup.query.collection.content == Content::Messages =>
             {

@@ -44,7 +44,7 @@ use self::notifications::{send_last_items, send_subscribed_items, show_to_contac
 use self::refusal::PepError;
 use self::vcard::VCARD;
 use super::private_xml;
-use super::store::{self, Change, Content, Owners};
+use super::store::{self, Change, Completion, Content, Deferred, Lookup, Owners, Page};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{
@@ -156,8 +156,21 @@ impl Module for Pep {
         Some(answer.unwrap_or_else(|refusal| refusal.answer(iq.stanza)))
     }
 
+    fn outline(lookup: &Lookup, _: &Page) -> Option<Page> {
+        (lookup.query.collection.content == Content::Items).then(Page::default)
+    }
+
+    fn complete(router: &Router, item: &Deferred, rows: store::Rows<'_>) -> Option<Completion> {
+        reading::complete(router, item, rows)
+    }
+
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
+            Event::Deferred(lookup, number, _)
+                if lookup.query.collection.content == Content::Items =>
+            {
+                store::defer(cx, lookup.session, number, &lookup.request());
+            }
             Event::Answered(lookup, answer)
                 if lookup.query.collection.content == Content::Items =>
             {

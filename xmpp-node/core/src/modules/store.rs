@@ -3,12 +3,14 @@
 //! - Modules append numbered [`Record`]s to the *journal*. Each node's store takes them in order, and remembers the last number, its
 //!   *cursor*. The leader trims the journal up to what enough stores have synced. So each record is in the journal or in a store.
 //! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
-//!   module gets as [`Event::Answered`]. The first answer counts.
+//!   module gets as [`Event::Answered`]. The first answer counts. Rows that a module only passes on to a client stay out of the log:
+//!   see [`Deferred`].
 //!
 //! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that they keep no message out: [`LOOKUPS`] and
 //! [`LOOKUP_LIMITS`].
 
 mod access;
+mod deferred;
 mod model;
 mod owners;
 mod query;
@@ -23,6 +25,8 @@ pub(super) use self::access::{
     append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, reply, row_id,
     secret,
 };
+pub(super) use self::deferred::defer;
+pub use self::deferred::{Completion, Deferred, Rows, outline};
 pub use self::model::Model;
 pub use self::owners::Owners;
 pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
@@ -83,6 +87,8 @@ pub enum Command {
     TrimFor(u128, u64),
     /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has dropped more.
     Switch(Vec<u8>, Vec<u8>, u64),
+    /// As [`Self::Answer`], with the [`outline`] of a page whose rows the node keeps. Since level 6.
+    Defer(SessionId, u64, Page),
 }
 
 /// A request of a client that waits for rows.
@@ -284,13 +290,14 @@ impl Module for Store {
 
     fn session_of(command: &Command) -> Option<SessionId> {
         match command {
-            Command::Answer(session, ..) => Some(*session),
+            Command::Answer(session, ..) | Command::Defer(session, ..) => Some(*session),
             _ => None,
         }
     }
 
     fn fallback(command: Command) -> Option<Command> {
-        let Command::Answer(session, number, _) = command else {
+        let (Command::Answer(session, number, _) | Command::Defer(session, number, _)) = command
+        else {
             return None;
         };
         Some(Command::Answer(session, number, Err(Failure::Unavailable)))
@@ -337,6 +344,14 @@ impl Module for Store {
             Command::Answer(session, number, answer) => {
                 if let Some(lookup) = end_lookup(cx, session, number) {
                     cx.on_behalf_of(session, |cx| cx.emit(Event::Answered(&lookup, &answer)));
+                }
+            }
+            // The lookup stays, so its node answers it again.
+            Command::Defer(session, ..) if !deferred::may_defer(cx, session) => {}
+            Command::Defer(session, number, outline) => {
+                if let Some(lookup) = end_lookup(cx, session, number) {
+                    let event = Event::Deferred(&lookup, number, &outline);
+                    cx.on_behalf_of(session, |cx| cx.emit(event));
                 }
             }
         }

@@ -1,16 +1,24 @@
 //! Answers requests for messages and for the metadata of an archive (XEP-0313, 4 and 5).
 
+use std::borrow::Cow;
+
 use jiff::Timestamp;
 
 use super::{MAM, id_of, query};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::modules::erasure;
-use crate::modules::store::{self, Answer, Collection, Lookup, Page, Query, Row, RowId};
+use crate::modules::store::{
+    self, Answer, Collection, Completion, Content, Data, Deferred, Failure, Lookup, Page, Query,
+    Row, RowId, Rows,
+};
 use crate::ns;
-use crate::router::{Effects, SessionId};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::router::{Effects, Router, SessionId};
+use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::{Xml, element};
+
+/// The payload of a deferred request for one row.
+const ROW: &str = "row";
 
 /// Takes a request to an archive that its sender may read. An archive without a collection is empty.
 pub(super) fn begin(
@@ -96,6 +104,84 @@ fn metadata(
     Some(Ok(element("metadata").ns(MAM).child(ends)))
 }
 
+/// Whether a lookup is for a page of messages.
+pub(super) fn is_for_page(lookup: &Lookup) -> bool {
+    let is_query = |(name, namespace): (&str, Option<Cow<'_, str>>)| {
+        name == "query" && namespace.as_deref() == Some(MAM)
+    };
+    lookup.query.collection.content == Content::Messages
+        && lookup.request().payload().is_some_and(is_query)
+}
+
+/// The page with only the ids of its rows. An imported message keeps the element with its original id.
+pub(super) fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
+    let outline = |row: &Row| {
+        let foreign = Some(id_of(row)).filter(|id| *id != row.id.to_string());
+        let text = foreign.map(|id| element("message").child(stanza_id(id, "")));
+        Row {
+            id: row.id,
+            peer: String::new(),
+            data: Data(String::from(text.unwrap_or_default()).into()),
+        }
+    };
+    is_for_page(lookup).then(|| Page {
+        rows: page.rows.iter().map(outline).collect(),
+        ..*page
+    })
+}
+
+/// Queues a request for each row of an outline, and then the result.
+pub(super) fn defer(cx: &mut Effects<'_>, lookup: &Lookup, number: u64, outline: &Page) {
+    let (session, request) = (lookup.session, lookup.request());
+    let [from, to, id] =
+        [request.from(), request.to(), request.id()].map(Option::unwrap_or_default);
+    let attributes = [("from", &*from), ("to", &to), ("id", &id), ("type", "get")];
+    let query_id = request.payload_attribute("queryid");
+    let requests = in_order(&request, outline).into_iter().map(|row| {
+        let payload = element(ROW)
+            .ns(MAM)
+            .attr_if("queryid", query_id.as_ref())
+            .attr("collection", lookup.query.collection.number)
+            .attr("id", row.id);
+        RoutedStanza::made(Kind::Iq, &attributes, &payload.empty())
+    });
+    for iq in requests.chain(request.result_reply(&fin(outline))) {
+        if !has_space(cx, session, &iq) || !store::defer(cx, session, number, &iq) {
+            let condition = cx.reply_exceeds();
+            return store::reply(cx, lookup, Err(condition));
+        }
+    }
+}
+
+/// Answers a request of [`defer`]. A message that was erased meanwhile is left out.
+pub(super) fn complete(item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
+    let request = &item.iq;
+    let payload = request.children().next().filter(|it| it.is(ROW, MAM))?;
+    let id: RowId = payload.value("id")?.parse().ok()?;
+    let query = Query {
+        ids: vec![id],
+        limit: 1,
+        ..Query::of(Collection {
+            content: Content::Messages,
+            number: payload.value("collection")?.parse().ok()?,
+        })
+    };
+    let page = rows.and_then(|(_, answer)| answer.as_ref().ok());
+    let row = page.and_then(|it| it.rows.iter().find(|row| row.id == id));
+    let message = match (row, rows) {
+        (Some(row), _) => message(request, row),
+        (None, Some((asked, answer))) if *asked == query => match answer {
+            Ok(_) | Err(Failure::NotFound) => Ok(item.placeholder()),
+            Err(failure) => Err((*failure).into()),
+        },
+        (None, _) => return Some(Completion::Needs(query)),
+    };
+    match message {
+        Ok(message) => Some(Completion::Ready(message)),
+        Err(condition) => request.error_reply(condition, None).map(Completion::Failed),
+    }
+}
+
 /// Sends the messages, and returns the element that ends them.
 fn send_page(
     cx: &mut Effects<'_>,
@@ -103,46 +189,58 @@ fn send_page(
     request: &RoutedStanza,
     page: &Page,
 ) -> Result<Xml, StanzaCondition> {
+    request
+        .from()
+        .zip(request.to())
+        .ok_or(StanzaCondition::BadRequest)?;
+    for row in in_order(request, page) {
+        let message = message(request, row)?;
+        if !has_space(cx, session, &message) || !cx.send(session, message) {
+            return Err(cx.reply_exceeds());
+        }
+    }
+    Ok(fin(page))
+}
+
+/// Whether the queue has space for a stanza, and for an error after it.
+fn has_space(router: &Router, session: SessionId, stanza: &RoutedStanza) -> bool {
+    router.has_space_for_reply(session, 2 * stanza.bytes.len() as u64 + 4096)
+}
+
+fn in_order<'a>(request: &RoutedStanza, page: &'a Page) -> Vec<&'a Row> {
+    let mut rows: Vec<&Row> = page.rows.iter().collect();
+    let query = request.children().next();
+    if query.is_some_and(|it| it.child("flip-page").is_some()) {
+        rows.reverse();
+    }
+    rows
+}
+
+/// The message that brings a row to the sender of a request.
+fn message(request: &RoutedStanza, row: &Row) -> Result<RoutedStanza, StanzaCondition> {
     let (asker, archive) = request
         .from()
         .zip(request.to())
         .ok_or(StanzaCondition::BadRequest)?;
-    let query_id = request.payload_attribute("queryid");
-    let mut rows: Vec<&Row> = page.rows.iter().collect();
-    if request
-        .children()
-        .next()
-        .is_some_and(|it| it.child("flip-page").is_some())
-    {
-        rows.reverse();
-    }
-    for row in rows {
-        let message =
-            str::from_utf8(&row.data.0).map_err(|_| StanzaCondition::InternalServerError)?;
-        let delay = element("delay")
-            .ns(ns::DELAY)
-            .attr("stamp", stamp(row.id))
-            .empty();
-        let forwarded = element("forwarded")
-            .ns(ns::FORWARD)
-            .child(delay + Xml::checked(message));
-        let result = element("result")
-            .ns(MAM)
-            .attr_if("queryid", query_id.as_ref())
-            .attr("id", id_of(row))
-            .child(forwarded);
-        let result = RoutedStanza::made(
-            Kind::Message,
-            &[("from", &archive), ("to", &asker)],
-            &result,
-        );
-        // Space remains for the error.
-        if !cx.has_space_for_reply(session, 2 * result.bytes.len() as u64 + 4096)
-            || !cx.send(session, result)
-        {
-            return Err(cx.reply_exceeds());
-        }
-    }
+    let message = str::from_utf8(&row.data.0).map_err(|_| StanzaCondition::InternalServerError)?;
+    let delay = element("delay")
+        .ns(ns::DELAY)
+        .attr("stamp", stamp(row.id))
+        .empty();
+    let forwarded = element("forwarded")
+        .ns(ns::FORWARD)
+        .child(delay + Xml::checked(message));
+    let result = element("result")
+        .ns(MAM)
+        .attr_if("queryid", request.payload_attribute("queryid"))
+        .attr("id", id_of(row))
+        .child(forwarded);
+    let attributes = [("from", &*archive), ("to", &asker)];
+    Ok(RoutedStanza::made(Kind::Message, &attributes, &result))
+}
+
+/// The element that ends a page.
+fn fin(page: &Page) -> Xml {
     let ends = page
         .rows
         .first()
@@ -154,10 +252,10 @@ fn send_page(
     let set = element("set")
         .ns(ns::RESULT_SET)
         .children(ends.into_iter().chain(count));
-    Ok(element("fin")
+    element("fin")
         .ns(MAM)
         .attr_if("complete", page.is_complete.then_some(true))
-        .child(set))
+        .child(set)
 }
 
 fn stamp(id: RowId) -> String {

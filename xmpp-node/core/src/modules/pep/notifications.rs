@@ -41,10 +41,17 @@ pub(super) fn message(
     content: &Xml,
 ) -> RoutedStanza {
     let (index, offset) = cx.position();
-    let id = format!(
-        "{:016x}",
-        checksum_numbers([index, offset.into(), cx.now()])
-    );
+    let id = checksum_numbers([index, offset.into(), cx.now()]);
+    message_with_id(id, owner, to, content)
+}
+
+pub(super) fn message_with_id(
+    id: u64,
+    owner: &str,
+    to: Option<&str>,
+    content: &Xml,
+) -> RoutedStanza {
+    let id = format!("{id:016x}");
     let mut attributes = vec![("from", owner), ("id", &id), ("type", "headline")];
     attributes.extend(to.map(|to| ("to", to)));
     RoutedStanza::made(Kind::Message, &attributes, content)

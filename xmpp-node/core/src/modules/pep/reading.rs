@@ -2,22 +2,23 @@
 //!
 //! An answer is always made from the present directory. If it lacks rows, they are looked up, and the answer is made anew when they come. If
 //! an item was replaced meanwhile, the new row is looked up. So no answer is older than a notification before it, and none goes to
-//! somebody who has lost access meanwhile.
+//! somebody who has lost access meanwhile. A [`Deferred`] answer is made in the same way, but when it is delivered.
 
 use std::collections::BTreeSet;
 
 use super::access::{STRANGER, readable};
 use super::directory::{Item, Node, Payload};
-use super::notifications::{last_item, message};
+use super::notifications::{last_item, message, message_with_id};
 use super::{PUBSUB, PepError, bookmarks, directory, rooms, vcard};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::store::{
-    self, Answer, Collection, Failure, Lookup, PAGE_BYTES, PAGE_ROWS, Query, Row, RowId,
+    self, Answer, Collection, Completion, Deferred, Failure, Lookup, PAGE_BYTES, PAGE_ROWS, Query,
+    Row, RowId,
 };
 use crate::ns;
-use crate::router::{Effects, Router, SessionId};
+use crate::router::{Effects, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
@@ -104,10 +105,22 @@ fn is_for_last(request: &RoutedStanza) -> bool {
 }
 
 fn send(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza, outcome: Outcome) {
-    let stanza = match outcome {
-        Outcome::Result(event) if is_for_last(request) => {
+    let event = |owner: &str, to: &str, event: &Xml| message(cx, owner, Some(to), event);
+    if let Some(stanza) = reply(request, outcome, event) {
+        cx.send(session, stanza);
+    }
+}
+
+/// The stanza that ends a request. `event` makes the message for a last item from its owner, recipient and content.
+fn reply(
+    request: &RoutedStanza,
+    outcome: Outcome,
+    event: impl FnOnce(&str, &str, &Xml) -> RoutedStanza,
+) -> Option<RoutedStanza> {
+    match outcome {
+        Outcome::Result(content) if is_for_last(request) => {
             let addresses = request.to().zip(request.from());
-            addresses.map(|(owner, to)| message(cx, &owner, Some(&to), &event))
+            addresses.map(|(owner, to)| event(&owner, &to, &content))
         }
         _ if is_for_last(request) => None,
         Outcome::Result(payload) => request.result_reply(&payload),
@@ -115,10 +128,44 @@ fn send(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza, outcom
         Outcome::Explained(condition, text) => request.error_reply(condition, Some(text)),
         Outcome::Reply(stanza) | Outcome::Bounce(stanza) => Some(stanza),
         Outcome::Queued | Outcome::Handled | Outcome::Discarded => None,
-    };
-    if let Some(stanza) = stanza {
-        cx.send(session, stanza);
     }
+}
+
+/// Answers a deferred request at its delivery.
+pub(super) fn complete(
+    router: &Router,
+    item: &Deferred,
+    read: store::Rows<'_>,
+) -> Option<Completion> {
+    let request = &item.iq;
+    request
+        .payload()
+        .filter(|(name, _)| matches!(*name, "pubsub" | "vCard" | LAST))?;
+    let page = read.and_then(|(_, answer)| answer.as_ref().ok());
+    let mut rows = Rows {
+        found: page.map_or(&[], |it| &it.rows),
+        ..Rows::default()
+    };
+    let outcome = match answer(router, request, &mut rows) {
+        Err(refusal) => refusal.answer(request),
+        Ok(payload) if !rows.is_incomplete => Outcome::Result(payload),
+        Ok(_) => match (rows.query(), read) {
+            (query, Some((asked, answer))) if *asked == query => match answer {
+                Ok(_) | Err(Failure::NotFound) => lost(request),
+                Err(failure) => Outcome::Error((*failure).into()),
+            },
+            (query, _) => return Some(Completion::Needs(query)),
+        },
+    };
+    let id = checksum_numbers([item.lookup]);
+    let event = |owner: &str, to: &str, event: &Xml| message_with_id(id, owner, Some(to), event);
+    reply(request, outcome, event).map(Completion::Ready)
+}
+
+fn lost(request: &RoutedStanza) -> Outcome {
+    PepError::new(StanzaCondition::ItemNotFound)
+        .with_text("the store has lost this item; its owner must publish it again")
+        .answer(request)
 }
 
 fn attempt(
@@ -148,11 +195,7 @@ fn attempt(
         return Outcome::Result(payload);
     }
     match rows.query() {
-        query if asked == Some(&query) => {
-            let lost = PepError::new(StanzaCondition::ItemNotFound);
-            lost.with_text("the store has lost this item; its owner must publish it again")
-                .answer(request)
-        }
+        query if asked == Some(&query) => lost(request),
         query => store::look_up(cx, session, request, query),
     }
 }

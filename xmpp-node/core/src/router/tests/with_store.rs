@@ -1,7 +1,8 @@
 //! A store in memory beside the router of a test.
 
 use super::*;
-use crate::modules::store::{self, Model};
+use crate::modules::store::{self, Answer, Completion, Deferred, Model, Query};
+use crate::stanza::RoutedStanza;
 
 impl Harness {
     /// Switches the store on.
@@ -9,7 +10,8 @@ impl Harness {
         self.propose(1, &store::Command::Start(7).into());
     }
 
-    /// Does what nodes do: writes the journal into the model, trims it, and answers lookups until none is left.
+    /// Does what nodes do: writes the journal into the model, trims it, and answers lookups until none is left. It also checks that
+    /// each deferred reply would be equal to the direct one.
     pub(super) fn serve_store(&mut self, model: &mut Model) {
         loop {
             let journal = store::journal(&self.router);
@@ -26,9 +28,79 @@ impl Harness {
             let Some((number, lookup)) = journal.lookups().min_by_key(|(number, _)| *number) else {
                 break;
             };
-            let answer = store::Command::Answer(lookup.session, number, model.query(&lookup.query));
-            self.propose(1, &answer.into());
+            let (session, answer) = (lookup.session, model.query(&lookup.query));
+            let end = self.router.session(session).map_or(0, |it| it.queue.end());
+            let mut deferring = Self {
+                router: self.router.clone(),
+                events: Vec::new(),
+                runs: self.runs.clone(),
+                requests: self.requests.clone(),
+                twins: None,
+                ..*self
+            };
+            let is_deferred = deferring.defer(model);
+            self.propose(1, &store::Command::Answer(session, number, answer).into());
+            if is_deferred {
+                let [deferred, direct] = [&deferring, &*self]
+                    .map(|it| comparable(&it.completed(session, end, |query| model.query(query))));
+                // A deferred reply needs less space in the queue.
+                if !direct.iter().any(|it| it.contains("<resource-constraint")) {
+                    assert_eq!(deferred, direct);
+                }
+            }
         }
         self.propose(1, &store::Command::Trim(model.cursor).into());
     }
+
+    /// Answers the oldest lookup with an outline. Returns false if it has none.
+    pub(super) fn defer(&mut self, model: &Model) -> bool {
+        let lookups = store::journal(&self.router).lookups();
+        let (number, lookup) = lookups.min_by_key(|it| it.0).expect("a lookup");
+        let page = model.query(&lookup.query).ok();
+        let outline = page.and_then(|page| store::outline(&self.router, lookup, &page));
+        let command = outline.map(|it| store::Command::Defer(lookup.session, number, it));
+        command.map(|it| self.propose(1, &it.into())).is_some()
+    }
+
+    /// The stanzas after a position in a queue, as a node delivers them that has to read all rows again.
+    pub(super) fn completed(
+        &self,
+        session: SessionId,
+        position: u64,
+        read: impl Fn(&Query) -> Answer,
+    ) -> Vec<RoutedStanza> {
+        let complete = |item: Deferred| {
+            let completion = match item.complete(&self.router, None) {
+                Completion::Needs(query) => {
+                    item.complete(&self.router, Some((&query, &read(&query))))
+                }
+                completion => completion,
+            };
+            match completion {
+                Completion::Ready(stanza) | Completion::Failed(stanza) => stanza,
+                Completion::Needs(query) => panic!("a second query: {query:?}"),
+            }
+        };
+        let queue = &self.router.session(session).expect("a session").queue;
+        let stanzas = queue.after(position).map(|it| &it.stanza);
+        stanzas
+            .map(|it| Deferred::of(it).map_or_else(|| it.clone(), complete))
+            .collect()
+    }
+}
+
+/// The texts of stanzas, without placeholders and without the ids of events.
+fn comparable(stanzas: &[RoutedStanza]) -> Vec<String> {
+    let is_event = |it: &RoutedStanza| it.stanza_type().as_deref() == Some("headline");
+    let text = |it: &RoutedStanza| {
+        let text = String::from_utf8_lossy(&it.bytes);
+        match it.id().filter(|_| is_event(it)) {
+            Some(id) => text.replacen(&*id, "", 1),
+            None => text.into_owned(),
+        }
+    };
+    let kept = stanzas
+        .iter()
+        .filter(|it| !is_event(it) || it.payload().is_some());
+    kept.map(text).collect()
 }

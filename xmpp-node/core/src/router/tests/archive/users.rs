@@ -345,3 +345,28 @@ fn a_lookup_is_answered_once_and_ends_with_its_session() {
         (0, 0)
     );
 }
+
+#[test]
+fn a_deferred_page_holds_no_text_and_keeps_its_count_without_its_rows() {
+    let mut chat = Chat::new();
+    chat.write("bob", ANN, "unguessable");
+    chat.write("bob", ANN, "second");
+    chat.is_stored("");
+    chat.take("ann");
+    chat.ask("ann", "set", ANN, &format!("<query xmlns='{MAM}'/>"));
+    assert!(chat.0.harness.defer(&chat.1));
+    chat.0.harness.router = restored(&snapshot(&chat.0.harness.router)).expect("whole");
+    assert!(!String::from_utf8_lossy(&snapshot(&chat.0.harness.router)).contains("unguessable"));
+
+    let types = |read: &dyn Fn(&store::Query) -> store::Answer| -> Vec<String> {
+        let stanzas = chat.harness.completed(id(session("ann")), 0, read);
+        let types = stanzas.iter().map(RoutedStanza::stanza_type);
+        types
+            .map(|it| it.unwrap_or_default().into_owned())
+            .collect()
+    };
+    assert_eq!(types(&|query| chat.1.query(query)), ["", "", "result"]);
+    let erased = types(&|_| Err(Failure::NotFound));
+    assert_eq!(erased, ["headline", "headline", "result"]);
+    assert_eq!(types(&|_| Err(Failure::Unavailable))[0], "error");
+}

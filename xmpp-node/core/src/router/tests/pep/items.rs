@@ -331,3 +331,23 @@ fn a_full_account_budget_or_journal_refuses_only_what_would_grow() {
     assert_eq!(world.publish("n0", "k", &large, &[]), "resource-constraint");
     assert_eq!(world.ids("ann", "n0"), "j");
 }
+
+#[test]
+fn a_deferred_answer_has_the_item_and_the_access_of_its_delivery() {
+    let mut world = World::new();
+    world.publish("n", "i", &payload("old", 5000), OPEN);
+    world.got("bob");
+    world.ask("bob", "get", ANN, ITEMS);
+    assert!(world.place.harness.defer(&world.model));
+    assert!(world.harness.session(session("bob")).queue.cost() < 500);
+    let delivered = |world: &World| {
+        let read = |query: &store::Query| world.model.query(query);
+        content(&world.harness.completed(id(session("bob")), 0, read)[0])
+    };
+    assert!(delivered(&world).contains(&payload("old", 5000)));
+    world.publish("n", "i", &payload("new", 5000), OPEN);
+    assert!(delivered(&world).contains(&payload("new", 5000)));
+    let closed = form(&[("access_model", "whitelist")]);
+    world.manage("set", &format!("<configure node='n'>{closed}</configure>"));
+    assert_eq!(delivered(&world), "item-not-found");
+}

@@ -1,0 +1,128 @@
+//! Replies whose rows stay out of the log and out of the queues.
+//!
+//! A node that has read the rows of a lookup keeps them, and proposes only an *outline* of the page ([`Command::Defer`](super::Command)).
+//! The module then queues one [`Deferred`] for each stanza of the reply, so all members agree on the count that XEP-0198 needs. The node
+//! that delivers such an item completes it with the rows. After a resumption, that node reads them again.
+
+use bytes::Bytes;
+
+use super::{Answer, Failure, Lookup, Page, Query};
+use crate::module::Module;
+use crate::router::{Effects, Level, Router, SessionId, first};
+use crate::stanza::{Kind, RoutedStanza};
+
+/// An item of a client's queue that stands for exactly one stanza.
+///
+/// It is stored as an IQ, followed by the decimal number of its lookup. Every real stanza ends with `>`, so no sender can forge one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Deferred {
+    /// The number of the lookup.
+    pub lookup: u64,
+    /// A request that a module answers with one stanza, or the finished result that ends a reply.
+    pub(in crate::modules) iq: RoutedStanza,
+}
+
+/// The last query that was made for a lookup, and its answer.
+pub type Rows<'a> = Option<(&'a Query, &'a Answer)>;
+
+/// What becomes of a [`Deferred`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Completion {
+    /// This stanza is delivered.
+    Ready(RoutedStanza),
+    /// This error is delivered. It ends the reply, so each later item of the lookup becomes [`Deferred::placeholder`].
+    Failed(RoutedStanza),
+    /// The answer to this query is needed first.
+    Needs(Query),
+}
+
+impl Deferred {
+    /// Whether a queued stanza is such an item.
+    #[must_use]
+    pub fn is(stanza: &RoutedStanza) -> bool {
+        stanza.kind == Kind::Iq && stanza.bytes.last().is_some_and(u8::is_ascii_digit)
+    }
+
+    /// The item that a queued stanza holds, if it is one.
+    #[must_use]
+    pub fn of(stanza: &RoutedStanza) -> Option<Self> {
+        let bytes = Self::is(stanza).then_some(&stanza.bytes)?;
+        let end = memchr::memrchr(b'>', bytes)? + 1;
+        Some(Self {
+            lookup: str::from_utf8(&bytes[end..]).ok()?.parse().ok()?,
+            iq: RoutedStanza {
+                bytes: bytes.slice(..end),
+                ..stanza.clone()
+            },
+        })
+    }
+
+    /// Makes the stanza from the current state and these rows.
+    #[must_use]
+    pub fn complete(&self, router: &Router, rows: Rows<'_>) -> Completion {
+        if !self.is_request() {
+            return Completion::Ready(self.iq.clone());
+        }
+        first!(router, M => M::complete(router, self, rows))
+            .unwrap_or_else(|| Completion::Ready(self.placeholder()))
+    }
+
+    /// An empty message, which clients ignore. It keeps the count of stanzas right when there is nothing to deliver.
+    #[must_use]
+    pub fn placeholder(&self) -> RoutedStanza {
+        let (from, to) = (self.iq.from(), self.iq.to());
+        let (client, entity) = if self.is_request() {
+            (from, to)
+        } else {
+            (to, from)
+        };
+        let (client, entity) = (client.unwrap_or_default(), entity.unwrap_or_default());
+        let attributes = [("from", &*entity), ("to", &client), ("type", "headline")];
+        RoutedStanza::made(Kind::Message, &attributes, "")
+    }
+
+    /// The stanza for a stream that cannot read rows: an error if the client waits for a response.
+    #[must_use]
+    pub fn unavailable(&self) -> RoutedStanza {
+        let error = self.iq.error_reply(Failure::Unavailable.into(), None);
+        let error = error.filter(|_| self.iq.id().is_some());
+        error.unwrap_or_else(|| self.placeholder())
+    }
+
+    fn is_request(&self) -> bool {
+        matches!(self.iq.stanza_type().as_deref(), Some("get" | "set"))
+    }
+}
+
+/// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be proposed.
+#[must_use]
+pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
+    if !may_defer(router, lookup.session) || page.rows.is_empty() {
+        return None;
+    }
+    first!(router, M => M::outline(lookup, page))
+}
+
+/// The queue of a bridge can pass to other sessions. A BOSH response must have the same bytes on every node.
+pub(super) fn may_defer(router: &Router, session: SessionId) -> bool {
+    let session = router.session(session);
+    router.level() >= Level::V0_4
+        && session.is_some_and(|it| it.is_client() && it.polling.is_none())
+}
+
+/// Queues a [`Deferred`] for the lookup with this number. Returns whether there was space.
+pub(in crate::modules) fn defer(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    lookup: u64,
+    iq: &RoutedStanza,
+) -> bool {
+    let bytes = Bytes::from([&iq.bytes, lookup.to_string().as_bytes()].concat());
+    cx.send(
+        session,
+        RoutedStanza {
+            bytes,
+            ..iq.clone()
+        },
+    )
+}
