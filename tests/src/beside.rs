@@ -7,9 +7,11 @@
 mod chat;
 mod conference;
 mod crowds;
+mod day;
 mod history;
 mod isolation;
 mod morning;
+mod sizing;
 mod tally;
 mod turns;
 
@@ -23,6 +25,7 @@ use xmpp_demo::files::find_binary;
 
 pub use self::history::FEWEST;
 use self::turns::Turns;
+use crate::company::Size;
 use crate::failover;
 use crate::load::Mode;
 use crate::peers::Peer;
@@ -54,6 +57,14 @@ pub struct Plan {
     pub idle_measure: Duration,
     /// The messages in the stores of [`Part::History`].
     pub messages: Vec<u64>,
+    /// The company of [`Part::Day`] and [`Part::Sizing`].
+    pub company: Size,
+    /// Concurrent logins or conversations in [`Part::Day`].
+    pub at_once: usize,
+    /// Whether [`Part::Day`] skips this build.
+    pub peers_only: bool,
+    /// The maximum duration of [`Part::Day`] or [`Part::Sizing`] on one server.
+    pub timeout: Duration,
     /// Whether [`Part::Builds`] also has this build with the services for chat.
     pub chat: bool,
     /// How bridges connect.
@@ -82,9 +93,13 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
+    /// A company logs in, and chats in pairs and rooms.
+    Day,
+    /// Memory, snapshots and failover of a cluster that holds a company.
+    Sizing,
     /// 5000 clients, each of which sends a message every five seconds.
     Chatter,
-    /// 2000 clients, each with one message under way.
+    /// 2000 clients, each with one message under way, with and without XEP-0198.
     Busy,
     /// One bridge writes to 5000 clients.
     Feed,
@@ -153,6 +168,12 @@ impl Part {
         Self::Idle,
     ];
 
+    /// Whether the part starts its own servers, including those of `--build`.
+    #[must_use]
+    pub fn has_builds(self) -> bool {
+        Self::CROWDS.contains(&self) || matches!(self, Self::Day | Self::Sizing)
+    }
+
     fn suits(self, server: &Server) -> bool {
         let is_floor = [Peer::Relay, Peer::BareLog]
             .iter()
@@ -182,8 +203,13 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
-        if Part::CROWDS.contains(&part) {
-            records.add(crowds::run(part, (&binary, &builds), plan, say).await?)?;
+        if part.has_builds() {
+            let programs = (&*binary, &*builds);
+            records.add(match part {
+                Part::Day => day::run(programs, plan, say).await?,
+                Part::Sizing => sizing::run(programs, plan, say).await?,
+                _ => crowds::run(part, programs, plan, say).await?,
+            })?;
             continue;
         }
         if part == Part::Archive || !Part::WITH_PEERS.contains(&part) {
@@ -260,7 +286,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                     records.add(scale::run(&binary, series, plan, say).await?)?;
                 }
             }
-            _ => unreachable!("the parts with crowds have ended above"),
+            _ => unreachable!("the parts with their own servers have ended above"),
         }
         records.add(turns.record)?;
     }

@@ -5,6 +5,7 @@
 mod chat;
 mod scram;
 mod serving;
+mod unmanaged;
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -30,6 +31,7 @@ use xmpp_demo::site::DOMAIN;
 
 use crate::server::{USERS, user};
 use scram::proof;
+pub(crate) use serving::result_for;
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
@@ -122,10 +124,7 @@ impl Clients {
         self.open(socket).await
     }
 
-    /// The same on a connection that the caller has made.
-    ///
-    /// # Errors
-    /// If the stream fails.
+    /// The same on a connection that the caller has made. Fails in the same way.
     pub async fn open(self: &Arc<Self>, socket: TcpStream) -> Result<Client> {
         socket.set_nodelay(true)?;
         let name = ServerName::try_from(DOMAIN)?;
@@ -135,6 +134,7 @@ impl Clients {
             framer: Framer::new(Limits::NONE),
             unwritten: BytesMut::new(),
             handled: 0,
+            is_managed: true,
         };
         client.open().await?;
         Ok(client)
@@ -191,6 +191,7 @@ pub struct Client {
     unwritten: BytesMut,
     /// Stanzas received since XEP-0198 was enabled.
     pub handled: u32,
+    is_managed: bool,
 }
 
 impl Client {

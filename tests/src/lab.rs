@@ -342,9 +342,14 @@ pub async fn progress(run: &Run, more: u64) -> Result<()> {
 /// # Errors
 /// If that takes longer than [`PATIENCE`].
 pub async fn until(what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
-    let deadline = Instant::now() + PATIENCE;
+    within(PATIENCE, what, is).await
+}
+
+/// Like [`until`], with another timeout.
+pub(crate) async fn within(time: Duration, what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
+    let deadline = Instant::now() + time;
     while !is().await {
-        ensure!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
+        ensure!(Instant::now() < deadline, "not within {time:?}: {what}");
         sleep(POLL).await;
     }
     Ok(())

@@ -7,6 +7,7 @@
 //! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured; `xmpp-bench`.
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
 //! - `population`: thousands of users with their rosters, made in seconds.
+//! - [`company`]: a synthetic company with three years of data; `xmpp-bench --part day,sizing`.
 //! - [`server`]: what a load needs of a server, be it ours or another one.
 //! - [`scale`]: cost against size; `xmpp-bench --scale`.
 //! - [`trace`]: what the latency of a stanza is made of; `xmpp-bench --trace`.
@@ -21,6 +22,7 @@
 pub mod bench;
 pub mod beside;
 pub mod client;
+pub mod company;
 pub mod crowd;
 pub mod failover;
 pub mod fuzz;

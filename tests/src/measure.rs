@@ -1,5 +1,7 @@
 //! Measures processes and the machine: CPU time and memory from `/proc`, instructions by `perf`, and a sync of the disk.
 
+mod usage;
+
 use std::collections::HashMap;
 use std::io::{Seek as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -9,16 +11,22 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::usage::Usage;
 use crate::report::{milliseconds, quantile};
 
 /// User and system time of a process, in steps of 10 ms; `None` if it has ended.
 #[must_use]
 pub fn cpu(pid: u32) -> Option<Duration> {
+    ticks(pid, 2)
+}
+
+/// The sum of the first `count` of these times: user, system, and the same of children that have ended.
+fn ticks(pid: u32, count: usize) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let (_, rest) = stat.rsplit_once(") ")?;
-    let mut fields = rest.split(' ').skip(11);
-    let mut ticks = || fields.next()?.parse::<u64>().ok();
-    Some(Duration::from_millis((ticks()? + ticks()?) * 10))
+    let fields = rest.split(' ').skip(11).take(count);
+    let ticks: Option<u64> = fields.map(|field| field.parse::<u64>().ok()).sum();
+    Some(Duration::from_millis(ticks? * 10))
 }
 
 /// Resident memory of a process in bytes; `None` if it has ended.
@@ -34,10 +42,14 @@ pub fn anonymous(pid: u32) -> Option<u64> {
 }
 
 fn memory(pid: u32, key: &str) -> Option<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix(key))?;
-    let kilobytes: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
-    Some(kilobytes * 1024)
+    Some(field(pid, "status", key)? * 1024)
+}
+
+/// The number after a key in a file of a process.
+fn field(pid: u32, file: &str, key: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(key))?;
+    line.split_whitespace().next()?.parse().ok()
 }
 
 /// Load average of the last minute, if the system reports it.

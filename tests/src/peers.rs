@@ -25,6 +25,7 @@ use xmpp_demo::pki::Pki;
 use xmpp_demo::site::DOMAIN;
 
 use self::postgresql::Postgresql;
+use crate::company::Company;
 use crate::population::Population;
 use crate::server::Ports;
 
@@ -68,12 +69,13 @@ impl Peer {
         }
     }
 
-    /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite.
+    /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite. A `company` needs them.
     pub(crate) async fn start(
         self,
         bridges: &[String],
         archives: bool,
         population: Population,
+        company: Option<&Company>,
     ) -> Result<Running> {
         let dir = tempfile::tempdir()?;
         let pki = Pki::create(&dir.path().join("pki"))?;
@@ -83,7 +85,7 @@ impl Peer {
         // All nodes have the same ports, each on its own address.
         let [tls, plain, client, distribution, sql] = free_ports()?;
         let database = match archives && self == Self::Ejabberd {
-            true => Some(Postgresql::start(sql, ejabberd::SCHEMA).await?),
+            true => Some(Postgresql::start(sql, ejabberd::SCHEMA, company.is_some()).await?),
             false => None,
         };
         let count = match self {
@@ -106,6 +108,7 @@ impl Peer {
                 bridges,
                 archives,
                 population,
+                company,
                 database: database.as_ref(),
             };
             fs::create_dir(site.dir)?;
@@ -126,6 +129,7 @@ impl Peer {
                 command,
                 ready,
                 ports: site.ports,
+                serves_clients: self.package().is_some(),
                 log: site.dir.join("output"),
                 process: None,
             }));
@@ -153,6 +157,7 @@ struct Site<'a> {
     bridges: &'a [String],
     archives: bool,
     population: Population,
+    company: Option<&'a Company>,
     database: Option<&'a Postgresql>,
 }
 
@@ -197,6 +202,7 @@ struct Node {
     /// What it prints once it can be used, if open ports do not prove that.
     ready: &'static str,
     ports: Ports,
+    serves_clients: bool,
     log: PathBuf,
     process: Option<Child>,
 }
@@ -226,7 +232,9 @@ impl Node {
             "{program} does not start:\n{log}"
         );
         let open = |port| TcpStream::connect(port).is_ok();
-        Ok(log.contains(self.ready) && open(self.ports.plain) && open(self.ports.tls))
+        let Ports { tls, plain, client } = self.ports;
+        let listens = || open(plain) && open(tls) && (!self.serves_clients || open(client));
+        Ok(log.contains(self.ready) && listens())
     }
 
     fn kill(&mut self) {
@@ -254,5 +262,5 @@ fn free_ports<const N: usize>() -> Result<[u16; N]> {
     Ok(ports)
 }
 
-/// The longest start of a node, on a machine that is also compiling.
-const START: Duration = Duration::from_secs(120);
+/// The longest start of a node, which may load thousands of rooms, on a machine that is also compiling.
+const START: Duration = Duration::from_secs(300);

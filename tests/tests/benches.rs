@@ -134,7 +134,8 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
         let arguments: Vec<&str> = words.split(' ').chain([part]).chain(threads).collect();
         // The benchmark itself fails if a stanza is missing, or a roster is not full.
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
-        let run = &report["parts"][0]["runs"][0];
+        // The last case of `busy` is the one without XEP-0198.
+        let run = list(&report["parts"][0], "runs")?.last().context("a run")?;
         for figure in [figure, "serial_percent", "node_mib"] {
             ensure!(run[figure].as_f64() > Some(0.0), "{figure}: {report}");
         }
@@ -143,6 +144,7 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
     };
     let cases = [
         ("feed", "per_second"),
+        ("busy", "per_second"),
         ("morning", "cpu_s"),
         ("calls", "cpu_s"),
         ("resume", "times_handshakes"),
@@ -153,6 +155,42 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
         threads
             .into_iter()
             .try_for_each(|thread| thread.join().ok().context("a panic")?)
+    })
+}
+
+/// The benchmark itself fails if a stanza is missing, doubled or an error, or if a roster, a PEP node or an archive has the wrong size.
+#[test]
+fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
+    let measure = |part: &str, cases: &[(&str, &str)]| {
+        let words = "--people 20 --lean --for 100ms --rounds 1 -o json --part";
+        let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
+        let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
+        let runs = list(&report["parts"][0], "runs")?;
+        for (case, figure) in cases {
+            let is_it = |run: &&Value| run["case"].as_str().is_some_and(|it| it.ends_with(case));
+            let run = runs
+                .iter()
+                .find(is_it)
+                .with_context(|| format!("{case}: {report}"))?;
+            ensure!(run[figure].as_f64() > Some(0.0), "{figure}: {run}");
+        }
+        Ok(())
+    };
+    let day = [
+        ("morning", "stanzas"),
+        ("pairs", "p50_ms"),
+        ("rooms", "p50_ms"),
+        ("whole day", "cpu_s"),
+    ];
+    let sizing = [
+        ("at rest", "snapshot_mib"),
+        ("leader killed", "gap_ms"),
+        ("full log", "node_peak_mib"),
+    ];
+    std::thread::scope(|scope| {
+        let other = scope.spawn(|| measure("sizing", &sizing));
+        measure("day", &day)?;
+        other.join().ok().context("a panic")?
     })
 }
 

@@ -36,7 +36,7 @@ pub(super) async fn measure(
         Load { mode, bytes },
         Duration::ZERO,
         upload(server, &mut uploading, during),
-        async |uploaded| (uploaded, spent_until_stored(server, &threads).await),
+        async |uploaded| (uploaded, until_stored(server, || threads.since()).await),
     )
     .await?;
     let (uploaded, spent) = (uploaded?, spent?);
@@ -100,12 +100,12 @@ async fn upload(
 }
 
 /// Asking a node costs it CPU time, so the time is read first, and holds only if all was stored by then.
-async fn spent_until_stored(server: &Server, threads: &Threads) -> Result<Duration> {
+pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Result<T> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         sleep(SYNCED).await;
         server.calm().await;
-        let spent = threads.since();
+        let spent = read();
         if server.has_stored_all().await? {
             return Ok(spent);
         }

@@ -126,12 +126,17 @@ async fn messages(turns: &mut Turns<'_>, clients: usize, plan: &Plan) {
         given => given,
     };
     let named = |&mode: &Mode| match part {
-        Part::Large => (format!("{mode}, {bytes} bytes"), mode),
-        _ => (format!("{mode}, {clients} clients"), mode),
+        Part::Large => (format!("{mode}, {bytes} bytes"), (mode, true)),
+        _ => (format!("{mode}, {clients} clients"), (mode, true)),
     };
-    let cases: Vec<_> = modes.iter().map(named).collect();
-    let measure = async |server: &Server, mode| {
+    let mut cases: Vec<_> = modes.iter().map(named).collect();
+    if part == Part::Busy {
+        let unmanaged = |(name, (mode, _))| (format!("{name} without XEP-0198"), (mode, false));
+        cases.extend(modes.iter().map(named).map(unmanaged));
+    }
+    let measure = async |server: &Server, (mode, is_managed): (Mode, bool)| {
         let ends = match part {
+            _ if !is_managed => Ends::Clients(unmanaged_sessions(server, clients / 2 * 2).await?),
             Part::Large => server.bridge_pairs(Transport::Tls).await?,
             Part::Feed => Ends::Feed(
                 Box::new(server.bridge("cb1", server.first().await?, Transport::Tls)),
@@ -147,6 +152,18 @@ async fn messages(turns: &mut Turns<'_>, clients: usize, plan: &Plan) {
 /// A session for each of the first users, on one node after the other.
 pub(super) async fn sessions(server: &Server, users: usize) -> Result<Vec<(String, Client)>> {
     let clients = crowd(users, async |user| server.client_of(user, user).await).await?;
+    server.calm().await;
+    Ok(clients)
+}
+
+/// The same without XEP-0198.
+async fn unmanaged_sessions(server: &Server, users: usize) -> Result<Vec<(String, Client)>> {
+    let all = server.clients().await?;
+    let at = |user: usize| server.nodes[user % server.nodes.len()].client;
+    let clients = crowd(users, async |user| {
+        all.unmanaged_session(at(user), user).await
+    })
+    .await?;
     server.calm().await;
     Ok(clients)
 }

@@ -12,6 +12,7 @@ use clap::{Parser, ValueEnum as _};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_tests::bench::{Plan, run};
 use xmpp_tests::beside::{self, Part};
+use xmpp_tests::company::{FEWEST_PEOPLE, Size};
 use xmpp_tests::crowd::processes;
 use xmpp_tests::load::Mode::{self, Rate, Window};
 use xmpp_tests::peers::{Peer, relay};
@@ -51,6 +52,24 @@ struct Arguments {
     /// Number of clients in each of the parts from `chatter` to `idle` [default: as `--part` says].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000), requires = "part")]
     crowd: Option<u32>,
+    /// Number of people in the company of the parts `day` and `sizing`.
+    #[arg(long, value_name = "N", default_value = "10000", value_parser = clap::value_parser!(u32).range(FEWEST_PEOPLE as i64..=500_000))]
+    people: u32,
+    /// Members of its shared roster group [default: a tenth of the people, at most 1000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000), requires = "part")]
+    group: Option<u16>,
+    /// Give the company small avatars, key bundles and personal archives, to save disk space.
+    #[arg(long, requires = "part")]
+    lean: bool,
+    /// Number of concurrent logins or conversations in the part `day`.
+    #[arg(long, value_name = "N", default_value = "32", value_parser = clap::value_parser!(u8).range(1..))]
+    at_once: u8,
+    /// In the part `day`, measure only the servers of `--beside`.
+    #[arg(long, requires = "beside")]
+    peers_only: bool,
+    /// Maximum duration of the parts `day` and `sizing` on one server, including the loading of the company.
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = time)]
+    timeout: Duration,
     /// Number of clients whose node is killed while they receive messages.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     returning: u32,
@@ -61,7 +80,7 @@ struct Arguments {
     #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
     beside: Option<Vec<Peer>>,
     /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times. Unless a part from
-    /// `chatter` to `idle` is given, or `archive` without `--beside`, this adds the part `builds`.
+    /// `day` to `idle` is given, or `archive` without `--beside`, this adds the part `builds`.
     #[arg(
         long,
         value_name = "PATH",
@@ -195,7 +214,7 @@ async fn main() -> ExitCode {
         None => (arguments.part, Vec::new()),
     };
     let has_builds =
-        |part| Part::CROWDS.contains(part) || (*part == Part::Archive && peers.is_empty());
+        |part: &Part| part.has_builds() || (*part == Part::Archive && peers.is_empty());
     if !parts.iter().any(has_builds) {
         parts.extend(arguments.build.first().map(|_| Part::Builds));
     }
@@ -211,6 +230,14 @@ async fn main() -> ExitCode {
             crowd: arguments.crowd.map(|clients| clients as usize),
             idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
+            company: Size {
+                people: arguments.people as usize,
+                group: arguments.group.map(usize::from),
+                is_lean: arguments.lean,
+            },
+            at_once: arguments.at_once.into(),
+            peers_only: arguments.peers_only,
+            timeout: arguments.timeout,
             chat: arguments.chat,
             threads: arguments.threads,
             transports: arguments.transport,

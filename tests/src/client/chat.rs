@@ -70,7 +70,11 @@ impl Client {
     }
 
     /// Sends an IQ, and returns the stanzas that come before its result, and the result.
-    async fn ask(&mut self, attributes: &str, payload: &str) -> Result<(Vec<Element>, Element)> {
+    pub(super) async fn ask(
+        &mut self,
+        attributes: &str,
+        payload: &str,
+    ) -> Result<(Vec<Element>, Element)> {
         self.send(&format!("<iq id='q' {attributes}>{payload}</iq>"))
             .await?;
         let mut before = Vec::new();

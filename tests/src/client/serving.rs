@@ -11,7 +11,17 @@ impl Client {
     /// Hands the client to a task, which calls `heard` with each stanza and writes what is sent to it. Dropping the sender
     /// ends the session. If the stream fails, the sender is closed.
     pub fn serve(self, mut heard: impl FnMut(&Element) + Send + 'static) -> mpsc::Sender<Bytes> {
-        self.answer(move |stanza, _| heard(stanza))
+        let is_managed = self.is_managed;
+        self.answer(move |stanza, out| {
+            // Without XEP-0198, our server confirms deliveries with pings.
+            if !is_managed
+                && stanza.name() == "iq"
+                && stanza.attribute("type").as_deref() == Some("get")
+            {
+                out.extend_from_slice(result_for(stanza, "").as_bytes());
+            }
+            heard(stanza);
+        })
     }
 
     /// Like [`Self::serve`], and also writes what `heard` appends to its buffer.
@@ -35,7 +45,10 @@ impl Client {
                 }
             }
             let (sm, h) = (ns::SM, self.handled);
-            self.send(&format!("<a xmlns='{sm}' h='{h}'/></stream:stream>"))
+            let last = self
+                .is_managed
+                .then(|| format!("<a xmlns='{sm}' h='{h}'/>"));
+            self.send(&(last.unwrap_or_default() + "</stream:stream>"))
                 .await?;
             // A socket that is closed with unread bytes is reset, and the server would keep the session.
             while self.element().await.is_ok() {}
@@ -43,6 +56,16 @@ impl Client {
         });
         sender
     }
+}
+
+/// The result for a request of the server.
+pub(crate) fn result_for(request: &Element, payload: &str) -> String {
+    let id = request.attribute("id").unwrap_or_default();
+    let to = request
+        .attribute("from")
+        .map(|from| format!(" to='{from}'"))
+        .unwrap_or_default();
+    format!("<iq type='result' id='{id}'{to}>{payload}</iq>")
 }
 
 /// The most stanzas that wait to be written by a client.

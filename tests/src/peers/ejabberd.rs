@@ -1,6 +1,8 @@
 //! Configures ejabberd. The nodes of its cluster find one another by their addresses, without the daemon `epmd`, and talk
 //! to each other without TLS.
 
+mod company;
+
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -37,7 +39,13 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
             .args(["-start_epmd", "false", "-erl_epmd_port", &port.to_string()])
             .args(["-kernel", "inet_dist_use_interface", &interface]);
     }
+    if let Some((company, database)) = site.company.zip(site.database) {
+        company::load(database, company)?;
+        // Busy waiting would count as CPU time, and take the cores from PostgreSQL.
+        command.args(["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]);
+    }
     let prepare = match address == Ipv4Addr::LOCALHOST {
+        true if site.company.is_some() => "ok".to_owned(),
         true => populate(site.population),
         false => "ok = ejabberd_cluster:join('ejabberd@127.0.0.1')".to_owned(),
     };
@@ -132,6 +140,9 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         all["sql_database"] = postgresql::NAME.into();
         all["sql_username"] = postgresql::NAME.into();
         all["modules"]["mod_mam"] = json!({ "db_type": "sql", "default": "always" });
+    }
+    if site.company.is_some() {
+        company::configure(&mut all);
     }
     Ok(all)
 }

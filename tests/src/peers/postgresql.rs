@@ -1,6 +1,6 @@
-//! Runs Debian's PostgreSQL for the archive of ejabberd, on loopback and with its default durability.
+//! Runs Debian's PostgreSQL for the data of ejabberd, on loopback and with its default durability.
 
-use std::fs;
+use std::fs::{self, File};
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -20,8 +20,8 @@ pub(super) struct Postgresql {
 }
 
 impl Postgresql {
-    /// Starts a server whose database [`NAME`] has the tables of this file.
-    pub(super) async fn start(port: u16, schema: &str) -> Result<Self> {
+    /// Starts a server whose database [`NAME`] has the tables of this file. A large one gets more memory and rarer checkpoints.
+    pub(super) async fn start(port: u16, schema: &str, is_large: bool) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         if geteuid().is_root() {
             chown(&dir, Some(NOBODY), Some(NOBODY))?;
@@ -30,8 +30,14 @@ impl Postgresql {
         run(command(dir.path(), port, "initdb")
             .args(words.split(' '))
             .arg(NAME))?;
+        let tuning = [
+            "--shared_buffers=1GB",
+            "--max_wal_size=4GB",
+            "--random_page_cost=1.1",
+        ];
         let process = command(dir.path(), port, "postgres")
             .args(["-h", "127.0.0.1", "-k", ""])
+            .args(tuning.iter().filter(|_| is_large))
             .stderr(Stdio::null())
             .spawn()?;
         let server = Self { port, process, dir };
@@ -40,8 +46,14 @@ impl Postgresql {
             run(&mut program("pg_isready")).is_ok()
         })
         .await?;
-        run(program("psql").args(["-X", "-v", "ON_ERROR_STOP=1", "-f", schema]))?;
+        server.execute(File::open(schema).context(schema.to_owned())?)?;
         Ok(server)
+    }
+
+    /// Runs a script of SQL.
+    pub(super) fn execute(&self, script: File) -> Result<()> {
+        let mut psql = command(self.dir.path(), self.port, "psql");
+        run(psql.args(["-X", "-v", "ON_ERROR_STOP=1"]).stdin(script))
     }
 
     /// The server and its children, one for each connection and for each task in the background.

@@ -1,8 +1,10 @@
 //! Configures Prosody.
 
+mod company;
+
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
@@ -24,9 +26,17 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         ..
     } = site;
     let [tls, plain, client] = [ports.tls, ports.plain, ports.client].map(|address| address.port());
-    let (mam, storage) = match site.archives {
-        true => (r#", "mam""#, ARCHIVE),
-        false => ("", ""),
+    let (modules, storage) = match (site.company, site.archives) {
+        (Some(_), _) => (company::MODULES, [ARCHIVE, company::SETTINGS].concat()),
+        (None, true) => (
+            r#", "mam""#,
+            format!("{ARCHIVE}\nstorage = {{ archive = \"sql\" }}"),
+        ),
+        (None, false) => ("", String::new()),
+    };
+    let (offline, room_modules) = match site.company {
+        Some(_) => ("", r#"modules_enabled = { "muc_mam" }"#),
+        None => (r#", "offline""#, ""),
     };
     let roster = match site.population.contacts {
         0 => "",
@@ -49,8 +59,8 @@ component_ports = {{ {plain} }}
 -- Components get TLS only on a port of net_multiplex.
 ssl_ports = {{ {tls} }}
 ssl = {{ certificate = {certificate:?}, key = {key:?} }}
-modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{mam}{roster} }}
-modules_disabled = {{ "s2s", "s2s_auth_certs", "offline" }}
+modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{modules}{roster} }}
+modules_disabled = {{ "s2s", "s2s_auth_certs"{offline} }}
 authentication = "internal_hashed"
 password_hash = "SHA-256"
 {storage}
@@ -58,6 +68,7 @@ VirtualHost "{DOMAIN}"
 Component "conference.{DOMAIN}" "muc"
 -- Rooms beyond this number would be swapped to disk.
 muc_room_cache_size = 10000
+{room_modules}
 "#
     );
     for bridge in *bridges {
@@ -69,7 +80,10 @@ muc_room_cache_size = 10000
     let config = dir.join("prosody.cfg.lua");
     fs::write(&config, text)?;
 
-    populate(&dir.join(DOMAIN.replace('.', "%2e")), site.population)?;
+    populate(&folder(dir, DOMAIN), site.population)?;
+    if let Some(company) = site.company {
+        company::load(dir, company)?;
+    }
     let mut command = Command::new("prosody");
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
@@ -95,12 +109,18 @@ fn populate(host: &Path, population: Population) -> Result<()> {
         };
         let items: String = population.contacts_of(number).map(item).collect();
         if !items.is_empty() {
-            let roster =
-                format!("return {{ [false] = {{ version = 1, pending = {{}} }}; {items} }}");
-            fs::write(rosters.join(file), roster)?;
+            fs::write(rosters.join(file), roster_file(&items))?;
         }
     }
     Ok(())
+}
+
+fn folder(dir: &Path, host: &str) -> PathBuf {
+    dir.join(host.replace('.', "%2e"))
+}
+
+fn roster_file(items: &str) -> String {
+    format!("return {{ [false] = {{ version = 1, pending = {{}} }}; {items} }}")
 }
 
 /// Prosody commits twice for each message. With SQLite's default journal, each commit creates a file, syncs four times and deletes the
@@ -118,9 +138,8 @@ pub(super) fn use_write_ahead_log(dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Only the archive is in SQLite, and nothing leaves it.
-const ARCHIVE: &str = r#"storage = { archive = "sql" }
-sql = { driver = "SQLite3", database = "prosody.sqlite" }
+/// The archive is in SQLite, and nothing leaves it.
+const ARCHIVE: &str = r#"sql = { driver = "SQLite3", database = "prosody.sqlite" }
 default_archive_policy = true
 archive_expires_after = "never"
 storage_archive_item_limit = 10000000"#;

@@ -16,6 +16,8 @@ pub enum Figure {
     TimesHandshakes,
     /// Time until the whole load had arrived.
     DoneS,
+    /// Stanzas that all clients received.
+    Stanzas,
     /// CPU time of all nodes for each received message.
     CpuUs,
     /// The part of the busiest node's CPU time in its thread for consensus and `apply`.
@@ -58,10 +60,18 @@ pub enum Figure {
     StoreMib,
     /// Resident memory of all nodes.
     MemoryMib,
+    /// The sum of their peaks.
+    PeakMib,
     /// Resident memory of the largest node.
     NodeMib,
     /// The same of the smallest one.
     SmallestMib,
+    /// The highest peak of a node.
+    NodePeakMib,
+    /// Bytes that all nodes wrote to disk.
+    WrittenMib,
+    /// CPU time of the load generator.
+    LoadCpuS,
     /// Size of a snapshot.
     SnapshotMib,
     /// Time to write and sync it.
@@ -113,6 +123,11 @@ impl Figure {
             Self::StoreMib => "store MiB",
             Self::MemoryMib => "MiB",
             Self::NodeMib => "MiB of a node",
+            Self::Stanzas => "stanzas received",
+            Self::PeakMib => "peak MiB",
+            Self::NodePeakMib => "peak MiB of a node",
+            Self::WrittenMib => "MiB written",
+            Self::LoadCpuS => "CPU s of the clients",
             Self::SnapshotMib => "snapshot MiB",
             Self::SnapshotMs => "snapshot ms",
             Self::StartMs => "start ms",

@@ -77,7 +77,9 @@ pub(super) fn circumstances(record: &Record) -> String {
     let mut facts: Vec<String> = record.programs.iter().cloned().collect();
     match record.part {
         Part::Failover => {}
-        Part::Morning | Part::Resume => facts.push(format!("{rounds} round(s)")),
+        Part::Day | Part::Sizing | Part::Morning | Part::Resume => {
+            facts.push(format!("{rounds} round(s)"))
+        }
         _ => facts.push(format!("{rounds} x {seconds} s")),
     }
     if matches!(record.part, Part::Chatter | Part::Busy | Part::Feed) {
@@ -97,6 +99,16 @@ pub(super) fn circumstances(record: &Record) -> String {
 const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) {
     const COST: &[Figure] = &[Figure::CpuUs, Figure::P50Ms, Figure::P99Ms];
     match part {
+        Part::Day => (
+            "A working day",
+            "A company logs in, and chats in pairs and rooms. See the [method](performance.md#the-working-day).",
+            &[],
+        ),
+        Part::Sizing => (
+            "A company at rest",
+            "The cluster holds a company, and nobody is online. See the [method](performance.md#sizing-runs).",
+            &[],
+        ),
         Part::Chatter => (
             "Light chat traffic",
             "Each client sends its partner on another node a message every five seconds.",
@@ -104,7 +116,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Busy => (
             "Many busy clients",
-            "Each client sends its partner on another node the next message as soon as the last one has arrived.",
+            "Each client sends its partner on another node the next message as soon as the last one has arrived. Clients without\n\
+             XEP-0198 answer the pings with which this server confirms their deliveries.",
             &[],
         ),
         Part::Feed => (

@@ -24,6 +24,8 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Morning | Part::Conference | Part::Calls | Part::Resume => {
             &[Figure::CpuS, Figure::DoneS]
         }
+        Part::Day => &[Figure::CpuS, Figure::PeakMib],
+        Part::Sizing => &[Figure::NodePeakMib],
         Part::Idle => &[Figure::RestPercent],
         Part::Uploads | Part::History | Part::Isolation => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],

@@ -9,6 +9,7 @@ use tokio::sync::OnceCell;
 
 use super::{Kind, Server, bridges, printed};
 use crate::client::Clients;
+use crate::company::{Company, import};
 use crate::crowd::PASSWORD;
 use crate::peers::Peer;
 use crate::population::{Population, backup};
@@ -19,12 +20,12 @@ impl Server {
     /// # Errors
     /// If it is not installed, or does not start.
     pub async fn peer(peer: Peer, pairs: u8, archives: bool) -> Result<Self> {
-        Self::start_peer(peer, pairs.into(), archives, Population::USUAL).await
+        Self::start_peer(peer, pairs.into(), archives, Population::USUAL, None).await
     }
 
     /// Starts a peer with these users and one pair of bridges.
     pub(crate) async fn peer_with(peer: Peer, population: Population) -> Result<Self> {
-        let server = Self::start_peer(peer, 1, false, population).await?;
+        let server = Self::start_peer(peer, 1, false, population, None).await?;
         server.having(population)
     }
 
@@ -33,6 +34,24 @@ impl Server {
         let server = Self::ours(binary, 3, 1).await?;
         backup::restore(server.lab().context("the cluster is ours")?, population).await?;
         server.having(population)
+    }
+
+    /// Starts a peer with a company and the features for chat.
+    pub(crate) async fn peer_of(peer: Peer, company: &Company) -> Result<Self> {
+        let population = Population::new(company.people, 0);
+        let server = Self::start_peer(peer, 1, true, population, Some(company)).await?;
+        server.having(population)
+    }
+
+    /// The same for three nodes of this program.
+    pub(crate) async fn ours_of(
+        binary: &Path,
+        company: &Company,
+        say: &dyn Fn(&str),
+    ) -> Result<Self> {
+        let server = Self::ours(binary, 3, 1).await?;
+        import::load(&server, company, say).await?;
+        server.having(Population::new(company.people, 0))
     }
 
     fn having(mut self, population: Population) -> Result<Self> {
@@ -46,8 +65,11 @@ impl Server {
         pairs: usize,
         archives: bool,
         population: Population,
+        company: Option<&Company>,
     ) -> Result<Self> {
-        let running = peer.start(&bridges(pairs), archives, population).await?;
+        let running = peer
+            .start(&bridges(pairs), archives, population, company)
+            .await?;
         let version = |package| {
             printed(Command::new("dpkg-query").args(["-Wf", "${Package} ${Version}", package]))
         };
