@@ -148,6 +148,8 @@ spec:
       waitForHost: true
     proxy:
       image: registry.example.test/haproxy:3.2
+  # Limits, budgets, resources and the first volumes follow from this, unless you set them.
+  expectedUsers: 20000
   resources:
     requests:
       cpu: 250m

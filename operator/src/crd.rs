@@ -189,8 +189,15 @@ pub struct XmppClusterSpec {
     #[schemars(range(min = 0, max = 315_360_000))]
     pub erasure_grace_period_seconds: Option<i64>,
 
+    /// Expected number of users. The limits, budgets, `resources` and initial volume size that you do not set follow
+    /// from it. A change restarts the pods one at a time if it changes their resources, and never resizes an existing
+    /// volume. By default, the limits allow for 10000 users, and the requests and volumes suit 1000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub expected_users: Option<i32>,
+
     /// CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
-    /// the memory request, whichever is higher.
+    /// the memory request, whichever is higher. These defaults rise with `expectedUsers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 

@@ -4,8 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{ClusterLimits, LimitChange};
 use xmpp_node_api::config::Limits;
+use xmpp_node_api::status::SizeStatus;
 
 use crate::api::quantity;
 use crate::crd::XmppClusterSpec;
@@ -15,8 +17,6 @@ const QUEUE_BYTES: &str = "session_queue_bytes";
 const STATE_BYTES: &str = "state_bytes";
 /// Precedes the name of a module.
 const BUDGET: &str = "budgets.";
-/// A budget has this part of `state_bytes` by default.
-const BUDGET_SHARE: u64 = 4;
 
 /// Limits and budgets by their keys.
 pub type Values = BTreeMap<String, u64>;
@@ -45,7 +45,12 @@ pub fn wanted(spec: &XmppClusterSpec) -> Values {
 
 /// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all others; `None` if it has them.
 #[must_use]
-pub fn change(wanted: &Values, former: &Former, held: &ClusterLimits) -> Option<LimitChange> {
+pub fn change(
+    wanted: &Values,
+    former: &Former,
+    held: &ClusterLimits,
+    size: Size,
+) -> Option<LimitChange> {
     let mut all = former.clone();
     all.extend(wanted.iter().map(|(key, it)| (key.clone(), Some(*it))));
     let mut change = LimitChange::default();
@@ -56,7 +61,7 @@ pub fn change(wanted: &Values, former: &Former, held: &ClusterLimits) -> Option<
         if is_unknown || (value.is_some() && value == present) {
             continue;
         }
-        let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held))).ok();
+        let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held, size))).ok();
         match key.as_str() {
             QUEUE_STANZAS => change.session_queue_stanzas = limit,
             QUEUE_BYTES => change.session_queue_bytes = limit,
@@ -73,10 +78,11 @@ pub fn change(wanted: &Values, former: &Former, held: &ClusterLimits) -> Option<
 /// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster that has the wanted value already may
 /// have got it from the spec when it was initialised.
 #[must_use]
-pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits) -> Former {
+pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits, size: Size) -> Former {
     let mut all = former.clone();
     for (key, value) in wanted {
-        let own = value_of(key, held).filter(|it| it != value && *it != default_of(key, held));
+        let own =
+            value_of(key, held).filter(|it| it != value && *it != default_of(key, held, size));
         all.entry(key.clone()).or_insert(own);
     }
     all
@@ -93,7 +99,7 @@ pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
 pub fn memory_fault(spec: &XmppClusterSpec, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
     let (needed, limit) = (sum.saturating_mul(2), spec.memory_limit());
-    (needed > bytes(limit)).then(|| {
+    (needed > bytes(&limit)).then(|| {
         format!(
             "spec.limits.budgets and spec.config.limits.state_bytes add up to {}Mi, so a member needs {}Mi, \
              but spec.resources.limits.memory is {limit}: raise the memory limit, or lower the budgets",
@@ -101,6 +107,30 @@ pub fn memory_fault(spec: &XmppClusterSpec, wanted: &Values) -> Option<String> {
             needed.div_ceil(1 << 20)
         )
     })
+}
+
+/// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the memory limit or the value is too low.
+/// `was_named` tells whether the spec has set that size.
+#[must_use]
+pub fn size_fault(
+    spec: &XmppClusterSpec,
+    held: Option<SizeStatus>,
+    was_named: bool,
+) -> Option<String> {
+    let (users, limit) = (spec.expected_users(), bytes(&spec.memory_limit()));
+    let size = Size::new(users);
+    if let Some(why) = users.and_then(|_| size.memory_fault(limit, "spec.resources.limits.memory"))
+    {
+        return Some(format!(
+            "spec.expectedUsers: {why}: lower spec.expectedUsers, or raise or remove the memory limit"
+        ));
+    }
+    let held = held.filter(|_| users.is_some() || was_named)?;
+    let why = size.outgrown_fault(Size::new(held.expected_users), held.users)?;
+    Some(format!(
+        "spec.expectedUsers: {why}: set it to at least {}",
+        Size::covering(held.users)
+    ))
 }
 
 fn in_memory(values: &Values) -> impl Iterator<Item = (&str, u64)> {
@@ -117,13 +147,13 @@ fn value_of(key: &str, held: &ClusterLimits) -> Option<u64> {
     }
 }
 
-fn default_of(key: &str, held: &ClusterLimits) -> u64 {
+fn default_of(key: &str, held: &ClusterLimits, size: Size) -> u64 {
     let default = Limits::default();
     match key {
         QUEUE_STANZAS => default.session_queue_stanzas as u64,
         QUEUE_BYTES => default.session_queue_bytes as u64,
-        STATE_BYTES => default.state_bytes as u64,
-        _ => held.state_bytes / BUDGET_SHARE,
+        STATE_BYTES => size.state_bytes(),
+        _ => size.budget(key.trim_start_matches(BUDGET), held.state_bytes),
     }
 }
 

@@ -71,6 +71,7 @@ mod requeue;
 mod retention;
 mod rooms;
 mod route;
+mod size;
 mod step;
 #[cfg(test)]
 mod tests;

@@ -23,6 +23,8 @@ impl Release {
     pub const PROXIES: Self = Self::new(0, 3, 0);
     /// The first release whose `[clients.token]` has all settings of the tokens of a domain.
     pub const TOKEN_RULES: Self = Self::new(0, 4, 0);
+    /// The first release whose default limits follow the expected number of users.
+    pub const SIZES: Self = Self::new(0, 4, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

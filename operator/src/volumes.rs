@@ -92,6 +92,8 @@ impl<'a> Wanted<'a> {
 }
 
 /// *Pure.* The template for new claims of members. A new volume is never smaller than an existing one, whose store it has to hold.
+///
+/// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped number could not be reverted.
 #[must_use]
 pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
     let wanted = Wanted::of_members(spec);
@@ -99,7 +101,13 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
         let sizes = [request(claim), capacity(claim)?];
         sizes.into_iter().min_by_key(|it| quantity(it))
     });
-    let size = granted.chain([wanted.size]).max_by_key(|it| quantity(it));
+    let granted = granted.max_by_key(|it| quantity(it));
+    let first = spec.recommended_volume().filter(|_| !wanted.is_explicit);
+    let sizes = granted
+        .or(first.as_deref())
+        .into_iter()
+        .chain([wanted.size]);
+    let size = sizes.max_by_key(|it| quantity(it));
     ClaimTemplate {
         size: size.unwrap_or(wanted.size).to_owned(),
         class: wanted.class.map(str::to_owned),
@@ -189,6 +197,20 @@ mod tests {
             );
             assert_eq!(found, (resizes, fault, new), "{size:?} {asked} {has}");
         }
+    }
+
+    #[test]
+    fn the_expected_users_size_only_the_first_volumes() {
+        let mut sized = spec(None);
+        (sized.chat, sized.expected_users) = (Some(Default::default()), Some(20_000));
+        assert_eq!(template(&sized, &[]).size, "394Gi");
+        for has in ["10Gi", "394Gi", "1Ti"] {
+            let (claim, wanted) = (claim(has, has), Wanted::of_members(&sized));
+            assert!(!wanted.resizes(&claim) && wanted.size_fault(&claim).is_none());
+            assert_eq!(template(&sized, &[claim]).size, has);
+        }
+        sized.storage = spec(Some("2Gi")).storage;
+        assert_eq!(template(&sized, &[]).size, "2Gi");
     }
 
     #[test]

@@ -21,7 +21,8 @@ async def user(cluster: Cluster, name: str, *plugins: str) -> Occupant:
 async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -> None:
     first, _, third = cluster.nodes
     ann = await user(cluster, "budgeted")
-    used = first.xmpp("cluster", "limits")["budgets"]["roster"]["used"]
+    before = first.xmpp("cluster", "limits")["budgets"]["roster"]
+    used = before["used"]
     try:
         first.xmpp("cluster", "limits", "--budget", f"roster={used + 65536}")
         # Each user gets a share of what is left, so it takes several to fill four fifths.
@@ -37,7 +38,7 @@ async def test_a_budget_is_lowered_and_raised_under_a_client(cluster: Cluster) -
         assert report.one("budget_nearly_full", "module roster")
     finally:
         limits = third.xmpp("cluster", "limits", "--budget", "roster=default")
-    assert limits["budgets"]["roster"]["limit"] == limits["state_bytes"] // 4
+    assert limits["budgets"]["roster"]["limit"] == before["limit"]
     await ann.update_roster(f"more@{cluster.domain}")
     await end(ann, *others)
 
@@ -58,7 +59,7 @@ async def test_limits_change_wholly_or_not_at_all(cluster: Cluster) -> None:
         assert "1.0 GiB" in second.printed("cluster", "limits")
         with urllib.request.urlopen("http://{}:{}/metrics".format(*second.metrics), timeout=CEILING) as answer:
             metrics = answer.read().decode()
-        assert f'xmpp_limit{{name="state_bytes"}} {1 << 30}' in metrics and f'xmpp_module_budget_bytes{{name="muc"}} {1 << 28}' in metrics
+        assert f'xmpp_limit{{name="state_bytes"}} {1 << 30}' in metrics and f'xmpp_module_budget_bytes{{name="caps"}} {1 << 28}' in metrics
     finally:
         first.xmpp("cluster", "limits", "--state-bytes", str(before))
 

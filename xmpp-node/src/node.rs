@@ -14,6 +14,7 @@ pub(crate) mod parts;
 mod recovery;
 pub mod settings;
 mod shutdown;
+mod size;
 pub mod status;
 mod watching;
 pub(crate) mod web_accounts;
@@ -145,6 +146,7 @@ impl Node {
             domains: Domains::new(
                 &settings.domain,
                 &settings.clients,
+                settings.size.users,
                 settings.tokens.clone(),
                 Arc::clone(&sealing),
             ),

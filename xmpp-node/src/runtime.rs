@@ -1,6 +1,7 @@
 //! Shared by all other layers: threads, periodic work, admission control, and the parser of the configuration file.
 
 pub mod admission;
+pub mod cgroup;
 pub(crate) mod config_file;
 pub(crate) mod managed;
 mod source;

@@ -166,6 +166,7 @@ impl Node {
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
         self.spawn(tasks, |_| files.run());
         self.spawn(tasks, Self::watch_capacities);
+        self.spawn(tasks, Self::follow_size);
         self.spawn(tasks, sync_directories);
         let socket = admin::listen::socket(&listen.socket)
             .await

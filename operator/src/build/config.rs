@@ -36,8 +36,9 @@ pub(super) fn config_map(
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
         let mut text = browsers::written(cluster, &node(cluster, &pod)?, release)?;
-        if leaves_detach_timeout_unset(cluster) {
-            text = without_detach_timeout(&text)?;
+        let unset = unset_keys(cluster);
+        if !unset.is_empty() {
+            text = without(&text, &unset)?;
         }
         let text = overrides::applied(cluster, text)?;
         files.insert(format!("{pod}.toml"), text.into());
@@ -57,6 +58,27 @@ pub(super) fn config_map(
     Ok((map, read_once))
 }
 
+/// The keys that must be left out, because a node treats even a default value in its file as the owner's choice.
+fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
+    let (spec, mut keys) = (&cluster.spec, Vec::new());
+    if leaves_detach_timeout_unset(cluster) {
+        keys.push(("timing", "detach_timeout"));
+    }
+    // Where the size has no effect, the files keep its keys, so that no pod is replaced for them.
+    let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::SIZES);
+    if (spec.serves_clients() || spec.expected_users.is_some()) && !is_older {
+        keys.extend([("clients", "users"), ("limits", "state_bytes")]);
+        if spec
+            .limits
+            .as_ref()
+            .is_none_or(|it| it.connections.is_none())
+        {
+            keys.push(("limits", "connections"));
+        }
+    }
+    keys
+}
+
 /// Whether `timing.detach_timeout` must be left out. A node takes that key for a time that the owner has set, and then lets no session
 /// wait longer after a node has failed. Where that makes no difference, the files keep the key, so that no pod is replaced for it.
 fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
@@ -74,10 +96,12 @@ fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
     spec.serves_clients() && for_all.is_none() && for_clients.is_none() && !is_older
 }
 
-fn without_detach_timeout(text: &str) -> anyhow::Result<String> {
+fn without(text: &str, keys: &[(&str, &str)]) -> anyhow::Result<String> {
     let mut all: toml::Table = toml::from_str(text)?;
-    if let Some(toml::Value::Table(timing)) = all.get_mut("timing") {
-        timing.remove("detach_timeout");
+    for (section, key) in keys {
+        if let Some(toml::Value::Table(section)) = all.get_mut(*section) {
+            section.remove(*key);
+        }
     }
     Ok(toml::to_string(&all)?)
 }

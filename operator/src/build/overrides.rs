@@ -7,7 +7,7 @@ use xmpp_node_api::config::Config;
 use crate::cluster::Cluster;
 
 /// Sections and keys that other objects of the cluster must agree with, each with what to do in its place.
-const OWNED: [(&str, &str); 19] = [
+const OWNED: [(&str, &str); 20] = [
     ("node", "see spec.storage"),
     ("xmpp", "see spec.domain and spec.expose"),
     ("component.listen", "see spec.expose"),
@@ -28,6 +28,7 @@ const OWNED: [(&str, &str); 19] = [
     ("peer", "remove it"),
     ("admin", "remove it"),
     ("metrics", "remove it"),
+    ("cluster.expected_users", "see spec.expectedUsers"),
     ("cluster.id", "remove it"),
     ("cluster.seeds", "remove it"),
 ];
@@ -120,6 +121,22 @@ mod tests {
         clients.trusted_proxies = vec!["192.0.2.7".parse().expect("an address")];
         clients.proxy_protocol = vec![xmpp_node_api::config::Listener::StartTls];
         assert_eq!(member("browsers", &asked), Ok(expected));
+    }
+
+    #[test]
+    fn limits_that_follow_the_size_are_written_only_if_set_or_for_older_releases() {
+        let written = |image: &str, config: Value| {
+            let mut cluster = cluster("browsers");
+            (cluster.spec.image, cluster.spec.config) =
+                (Some(image.to_owned()), config.as_object().cloned());
+            let built = objects(&cluster, &Inputs::default()).expect("valid");
+            let text = built[0]["data"]["xmpp-0.toml"].as_str().expect("a file");
+            ["users", "connections", "state_bytes"].map(|key| text.contains(&format!("\n{key} = ")))
+        };
+        assert_eq!(written("node:0.3.0", Value::Null), [true; 3]);
+        assert_eq!(written("node:0.4.0", Value::Null), [false; 3]);
+        let users = json!({ "clients": { "users": 10_000 } });
+        assert_eq!(written("node:0.4.0", users), [true, false, false]);
     }
 
     #[test]

@@ -299,8 +299,8 @@ fn resources(cluster: &Cluster) -> Value {
     };
     let mut resources = json!({
         "requests": {
-            "cpu": request(requests.cpu, "100m", limits.cpu.as_deref()),
-            "memory": request(requests.memory, "128Mi", limits.memory.as_deref()),
+            "cpu": request(requests.cpu, &cluster.spec.default_cpu_request(), limits.cpu.as_deref()),
+            "memory": request(requests.memory, &cluster.spec.default_memory_request(), limits.memory.as_deref()),
         },
         "limits": { "memory": cluster.spec.memory_limit() },
     });

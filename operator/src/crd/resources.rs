@@ -1,4 +1,8 @@
-//! The memory that a member gets.
+//! The memory, CPU and disk space that a member gets, and how they follow `expectedUsers`.
+//!
+//! Without that field, a member reserves little, since most clusters are small. Its memory limit still fits the default size.
+
+use xmpp_core::modules::sizing::Size;
 
 use super::XmppClusterSpec;
 use crate::api::quantity;
@@ -6,13 +10,62 @@ use crate::api::quantity;
 const DEFAULT_LIMIT: &str = "1Gi";
 
 impl XmppClusterSpec {
+    /// The field `expectedUsers` as the members take it.
+    #[must_use]
+    pub fn expected_users(&self) -> Option<u32> {
+        self.expected_users.map(i32::unsigned_abs)
+    }
+
     /// The memory limit of a member. The default rises to the request, which Kubernetes would refuse otherwise.
     #[must_use]
-    pub fn memory_limit(&self) -> &str {
+    pub fn memory_limit(&self) -> String {
         let resources = self.resources.as_ref();
-        let limit = resources.and_then(|it| it.limits.as_ref()?.memory.as_deref());
-        let request = resources.and_then(|it| it.requests.as_ref()?.memory.as_deref());
-        let higher = request.filter(|it| quantity(it) > quantity(DEFAULT_LIMIT));
-        limit.or(higher).unwrap_or(DEFAULT_LIMIT)
+        let limit = resources.and_then(|it| it.limits.as_ref()?.memory.clone());
+        let request = resources.and_then(|it| it.requests.as_ref()?.memory.clone());
+        let needed = self.sized(|size| mebibytes(size.memory_needed()));
+        limit.unwrap_or_else(|| at_least(&at_least(DEFAULT_LIMIT, needed), request))
+    }
+
+    /// The default memory request of a member.
+    #[must_use]
+    pub fn default_memory_request(&self) -> String {
+        at_least("128Mi", self.sized(|size| mebibytes(size.memory_in_use())))
+    }
+
+    /// The default CPU request of a member.
+    #[must_use]
+    pub fn default_cpu_request(&self) -> String {
+        at_least("100m", self.sized(|size| format!("{}m", size.millicores())))
+    }
+
+    /// The volume size that `expectedUsers` needs, if that field is set.
+    #[must_use]
+    pub fn recommended_volume(&self) -> Option<String> {
+        let has_store = self.chat.is_some() && self.postgresql().is_none();
+        self.sized(|size| format!("{}Gi", size.disk_bytes(has_store).div_ceil(1 << 30)))
+    }
+
+    fn sized(&self, derive: impl FnOnce(Size) -> String) -> Option<String> {
+        self.expected_users().map(|it| derive(Size::new(Some(it))))
+    }
+}
+
+fn at_least(minimum: &str, value: Option<String>) -> String {
+    let higher = value.filter(|it| quantity(it) > quantity(minimum));
+    higher.unwrap_or_else(|| minimum.to_owned())
+}
+
+fn mebibytes(bytes: u64) -> String {
+    format!("{}Mi", bytes.div_ceil(1 << 20))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_memory_limit_fits_the_default_size() {
+        let needed = mebibytes(Size::new(None).memory_needed());
+        assert!(quantity(&needed) <= quantity(DEFAULT_LIMIT), "{needed}");
     }
 }

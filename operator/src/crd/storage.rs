@@ -12,7 +12,7 @@ use super::XmppClusterSpec;
 pub struct StorageSpec {
     /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
     /// shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
-    /// `chat`.
+    /// `chat`. With `expectedUsers`, the volumes of a new cluster hold one year of history by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),

@@ -51,6 +51,9 @@ impl Reconciler {
     }
 
     fn try_build(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> anyhow::Result<Built> {
+        if let Some(fault) = ctx.size_fault() {
+            anyhow::bail!(fault);
+        }
         let (mut built, mut update) = build(ctx, plan, false)?;
         let mut refused = None;
         if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)

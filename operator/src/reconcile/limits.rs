@@ -2,6 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{Request, call};
 use xmpp_node_api::status::NodeStatus;
 
@@ -33,7 +34,7 @@ impl Reconciler {
         let spec = &ctx.cluster.spec;
         let wanted = limits::wanted(spec);
         let former: Former = ctx.noted(NOTE).unwrap_or_default();
-        if wanted.is_empty() && former.is_empty() {
+        if wanted.is_empty() && former.is_empty() && !ctx.manages_size() {
             return Ok(LimitsResult::default());
         }
         let result = |holds, (reason, message): Fault, changed| LimitsResult {
@@ -53,18 +54,26 @@ impl Reconciler {
         if level(leader) < LEVEL {
             return Ok(result(None, needs_level("spec.limits", leader), false));
         }
-        Ok(
-            match self.set_limits(ctx, leader, &wanted, &former).await? {
-                Err(fault) => result(Some(false), fault, false),
-                Ok(changed) => match limits::memory_fault(spec, &wanted) {
-                    Some(message) => result(Some(false), ("MemoryLimitLow", message), changed),
-                    None => {
-                        let message = "the limits and budgets in the spec are in effect".to_owned();
-                        result(Some(true), ("Applied", message), changed)
-                    }
-                },
+        // The defaults of the other limits depend on the size, so they wait for the next reconciliation if it has changed.
+        let done = match self.set_size(ctx, leader).await? {
+            Ok(true) => Ok(true),
+            sized => {
+                let others = self.set_limits(ctx, leader, &wanted, &former).await?;
+                sized.and(others)
+            }
+        };
+        Ok(match done {
+            Err(fault) => result(Some(false), fault, false),
+            Ok(changed) => match limits::memory_fault(spec, &wanted) {
+                Some(message) => result(Some(false), ("MemoryLimitLow", message), changed),
+                None => {
+                    let advice = ctx.volume_advice().unwrap_or_default();
+                    let message =
+                        format!("the limits and budgets in the spec are in effect{advice}");
+                    result(Some(true), ("Applied", message), changed)
+                }
             },
-        )
+        })
     }
 
     /// Returns whether a limit was changed, or why none can be.
@@ -88,11 +97,14 @@ impl Reconciler {
             let message = format!("{why}; until this is fixed, the limits are not updated");
             return Ok(Err(("ExceedsMemory", message)));
         }
-        let mut noted = limits::with_new(former, wanted, &held);
+        let size = leader
+            .size
+            .map_or(Size::MINIMUM, |it| Size::new(it.expected_users));
+        let mut noted = limits::with_new(former, wanted, &held, size);
         if noted != *former {
             self.write_note(ctx, NOTE, Some(&noted)).await?;
         }
-        let Some(change) = limits::change(wanted, &noted, &held) else {
+        let Some(change) = limits::change(wanted, &noted, &held, size) else {
             self.forget_limits(ctx, &mut noted, wanted).await?;
             self.memory
                 .of(ctx.cluster, |it| it.reconciled_limits = hash);

@@ -40,8 +40,8 @@ use serde::{Deserialize, Serialize};
 
 pub use self::browsers::{Relay, RelayKind, Token, Transport};
 pub use self::check::{
-    Bounds, Fault, bounds, cluster_id_fault, domain_fault, international_fault, name_fault,
-    served_domain_fault,
+    Bounds, Fault, bounds, cluster_id_fault, domain_fault, expected_users_fault,
+    international_fault, name_fault, served_domain_fault,
 };
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
 pub use self::proxies::{Listener, Network};
@@ -180,8 +180,8 @@ pub struct Clients {
     pub on_conflict: OnConflict,
     /// Maximum number of concurrent resources per user. Default 16; 1 to 1 000.
     pub resources: u32,
-    /// Maximum number of users in the cluster. At this limit, the node rejects new users. Default 10 000; 1 to 1 000
-    /// 000.
+    /// Maximum number of users in the cluster. At this limit, the node rejects new users. From level 6, the default
+    /// follows the [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1 000 000.
     pub users: u32,
     /// Rate limit for one client stream, in stanzas per second. Excess stanzas are delayed, not rejected. Default none;
     /// 1 to 1 000 000.
@@ -422,6 +422,11 @@ pub struct Cluster {
     /// invite hosts and to renew the certificate that it presents to clients. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_dir: Option<PathBuf>,
+    /// The [expected number of users](../how-to/capacity.md#expected-users), from which the default limits and budgets
+    /// follow. The value is read when the cluster is initialised; `xmpp cluster limits` changes it later. Default 10 000;
+    /// 1 to 1 000 000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected_users: Option<u32>,
 }
 
 const fn any(port: u16) -> SocketAddr {

@@ -14,6 +14,7 @@ mod peer;
 mod quorum;
 pub mod reason;
 mod refusals;
+mod size;
 mod store;
 mod store_faults;
 mod timing;
@@ -40,6 +41,7 @@ pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
 pub use self::refusals::{
     ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
 };
+pub use self::size::SizeStatus;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
@@ -192,6 +194,9 @@ pub struct NodeStatus {
     /// Usage of disks, budgets, quotas and the backup volume.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<Capacity>,
+    /// The expected number of users, and the limits that follow from it. Omitted below level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub size: Option<SizeStatus>,
 }
 
 /// The XMPP domain and listener addresses of a node. Disabled listeners are omitted.

@@ -95,5 +95,6 @@ pub fn sample(number: u64) -> NodeStatus {
         erasures: None,
         overridden: Vec::new(),
         capacities: Vec::new(),
+        size: None,
     }
 }

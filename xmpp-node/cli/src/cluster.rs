@@ -2,7 +2,7 @@
 //!
 //! For a node with a directory of its own, see [`super::home`], requests that must wait are kept for its next start.
 
-mod settings;
+pub(crate) mod settings;
 mod skip;
 
 use std::path::PathBuf;
@@ -87,7 +87,7 @@ pub(super) enum ClusterCommand {
         #[command(subcommand)]
         command: Option<LevelCommand>,
     },
-    /// Show or change the queue limits and the storage budgets of modules.
+    /// Show or change the expected number of users, the queue limits and the budgets of modules.
     Limits(settings::LimitArguments),
     /// Show or change the contact addresses that the server publishes to users.
     Contacts(settings::ContactArguments),

@@ -39,6 +39,7 @@ modules! {
     incarnation::Incarnations,
     web_accounts::WebAccounts(Command),
     disabled_chat::DisabledChat,
+    sizing::Sizing,
     shares::Shares,
     store::Store(Command),
 }

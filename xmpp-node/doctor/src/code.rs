@@ -91,6 +91,7 @@ codes! {
     StateNearlyFull = "state_nearly_full", "Queued stanzas use 80% of `state_bytes` or will reach that limit within 30 days.";
     OfflineNearlyFull = "offline_nearly_full", "Offline storage is 80% full or will be full within 30 days.";
     UsersNearlyFull = "users_nearly_full", "The number of users is at 80% of `clients.users` or will reach that limit within 30 days.";
+    MemoryTooLow = "memory_too_low", "A member has less memory than the expected or actual number of users needs.";
     FilesNearlyFull = "files_nearly_full", "Uploaded files use 80% of their quota or will exhaust it within 30 days.";
     BackupVolumeNearlyFull = "backup_volume_nearly_full", "Retained backups need 80% of their volume or will fill it within 30 days.";
     ConferencesNearlyFull =  "conferences_nearly_full", "Chat rooms or anonymous users have reached 80% of a limit. Requests that exceed the limit are rejected.";

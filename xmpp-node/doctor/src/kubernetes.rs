@@ -54,9 +54,10 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         "disk_nearly_full" => {
             format!("raise spec.storage.size of XmppCluster {name}, if the storage class allows volume expansion")
         }
-        "budget_nearly_full" => format!("{top}; if the members have enough memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
-        "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the members have enough memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
-        "users_nearly_full" => format!("raise spec.config.clients.users of XmppCluster {name}"),
+        "budget_nearly_full" => format!("{top}; if the number of users has grown, raise spec.expectedUsers; otherwise, if the members have enough memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
+        "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the number of users has grown, raise spec.expectedUsers; otherwise, if the members have enough memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
+        "users_nearly_full" => format!("raise spec.expectedUsers of XmppCluster {name}, or spec.config.clients.users if it is set"),
+        "memory_too_low" => format!("set spec.expectedUsers of XmppCluster {name} to the number of users, and remove or raise spec.resources.limits.memory"),
         "files_nearly_full" => format!("{top}; if the volumes or the S3 bucket have enough space, raise spec.chat.upload.totalSize of \
          XmppCluster {name}"),
         "backup_volume_nearly_full" => format!(

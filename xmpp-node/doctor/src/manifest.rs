@@ -85,6 +85,7 @@ fn fields(clause: &str) -> String {
 
 /// Commands, and the field that replaces them. The first match applies.
 const FIELDS: &[(&[&str], &str)] = &[
+    (&["--expected-users"], "spec.expectedUsers"),
     (&["xmpp chat listen"], "spec.clients.webSocket"),
     (&["--upload-url"], "spec.chat.upload.url"),
     (&["--with upload"], "spec.chat.upload.enabled"),

@@ -12,6 +12,7 @@ mod erasures;
 mod jitsi;
 mod overridden;
 mod readiness;
+mod size;
 mod store;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
@@ -30,6 +31,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
     found.extend(capacity::findings(status));
+    found.extend(size::finding(status));
     found.extend(clients::findings(status));
     found.extend(domains::keys(status));
     found.extend(domains::certificates(status));

@@ -24,6 +24,7 @@ mod majority;
 mod paging;
 mod rooms;
 mod settings;
+mod size;
 mod storage;
 mod stores;
 mod upload;
@@ -163,6 +164,7 @@ impl Node {
             ShowJitsi {} => self.jitsi_details(),
             ShowLimits {} => self.cluster_limits()?,
             SetLimits(change) => self.set_limits(change).await?,
+            SetSize { expected_users } => self.set_size(expected_users).await?,
             ShowContacts {} => self.contacts(),
             SetContacts { addresses } => self.set_contacts(addresses).await?,
             Initialize { cluster_id } => self.initialize(&cluster_id).await?,
@@ -279,6 +281,7 @@ impl Node {
         if !self.consensus.members().is_empty() {
             return Err(failure(self, ConsensusError::AlreadyInitialized));
         }
+        self.check_first_size()?;
         let key = match self.streams.sealing.load_full() {
             Some(key) => SealingKey::new(key.expose()),
             None => SealingKey::generate(),
@@ -291,7 +294,8 @@ impl Node {
         self.consensus
             .initialize(cluster_id, domain, limits)
             .await
-            .map_err(|error| failure(self, error))
+            .map_err(|error| failure(self, error))?;
+        self.set_first_size().await
     }
 
     async fn reach(&self, addresses: &[HostPort]) -> Result<(), AdminError> {

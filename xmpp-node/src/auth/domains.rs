@@ -32,8 +32,8 @@ use crate::security::tls::Shown;
 #[derive(Debug)]
 pub struct Domains {
     first: Arc<Served>,
-    /// `clients.users`.
-    pub(crate) max_users: u32,
+    /// `clients.users`, if the file sets it.
+    max_users: Option<u32>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
@@ -61,6 +61,7 @@ impl Domains {
     pub(crate) fn new(
         domain: &str,
         clients: &Clients,
+        max_users: Option<u32>,
         tokens: Option<Arc<Tokens>>,
         sealing: Arc<ArcSwapOption<SealingKey>>,
     ) -> Self {
@@ -78,10 +79,15 @@ impl Domains {
         };
         Self {
             first: Arc::new(first),
-            max_users: clients.users,
+            max_users,
             sealing,
             opened: Mutex::default(),
         }
+    }
+
+    /// The maximum number of users in all domains together.
+    pub(crate) fn max_users(&self, router: &Router) -> u32 {
+        self.max_users.unwrap_or_else(|| router.size().max_users())
     }
 
     /// The first domain as the node's file has it.

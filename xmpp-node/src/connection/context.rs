@@ -152,7 +152,7 @@ impl StreamContext {
             applied: &self.applied,
             proposals: &self.proposals,
             contact: &self.contact,
-            max_users: self.domains.max_users,
+            domains: &self.domains,
             domain: &directory.domain,
         }
     }

@@ -337,7 +337,9 @@ impl Node {
             .wait_for(|_| !applied.router().cluster().is_empty())
             .await;
         let ruling = applied.router().limits();
-        for (key, file, cluster) in differing_limits(&self.settings.limits, ruling) {
+        let mut differing = differing_limits(&self.settings.limits, ruling);
+        differing.retain(|it| !self.settings.size.leaves_to_size(it.0));
+        for (key, file, cluster) in differing {
             warn!(
                 key,
                 file,

@@ -3,6 +3,8 @@
 //! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
 //! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
 
+mod size_keys;
+
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -14,6 +16,7 @@ use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timin
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
 
+pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
 use crate::runtime::config_file;
@@ -46,6 +49,8 @@ pub struct Settings {
     pub sealing_key: Option<SealingKey>,
     /// Bounds.
     pub limits: Limits,
+    /// The keys that decide the size of the cluster, or override what follows from it.
+    pub size: SizeKeys,
     /// Timeouts.
     pub timing: Timing,
     /// Certificates and keys, in force.
@@ -114,6 +119,11 @@ impl Settings {
             let time = settings.timing.detach_timeout;
             settings.clients.detach_timeout.get_or_insert(time);
         }
+        let sets = |section, key| config_file::sets(&text, section, key);
+        let (size, limits) = (&mut settings.size, &settings.limits);
+        size.users = sets("clients", "users").then_some(settings.clients.users);
+        size.connections = sets("limits", "connections").then_some(limits.connections);
+        size.state_bytes = sets("limits", "state_bytes").then_some(limits.state_bytes);
         settings.file = (path.to_owned(), text);
         Ok(settings)
     }
@@ -233,6 +243,10 @@ impl Settings {
                 seeds: config.cluster.seeds,
                 sealing_key,
                 limits: config.limits,
+                size: SizeKeys {
+                    expected_users: config.cluster.expected_users,
+                    ..SizeKeys::default()
+                },
                 timing: config.timing,
                 tls: Arc::new(tls),
                 web,

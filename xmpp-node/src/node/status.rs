@@ -275,6 +275,7 @@ impl Node {
             store: health.store,
             erasures: self.erasure_status(),
             overridden: self.overridden_keys(),
+            size: self.size_status(),
         }
     }
 

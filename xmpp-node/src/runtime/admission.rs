@@ -56,7 +56,6 @@ pub enum Refused {
 /// See the module documentation.
 #[derive(Debug)]
 pub struct Admission {
-    bounds: Bounds,
     table: Mutex<Table>,
     freed: Notify,
     queued: Notify,
@@ -65,6 +64,7 @@ pub struct Admission {
 
 #[derive(Debug)]
 struct Table {
+    bounds: Bounds,
     connections: usize,
     per_source: HashMap<Source, usize>,
     bridges: Bridges,
@@ -77,6 +77,7 @@ impl Admission {
     #[must_use]
     pub fn new(bounds: Bounds) -> Arc<Self> {
         let table = Table {
+            bounds,
             connections: 0,
             per_source: HashMap::new(),
             bridges: Bridges::default(),
@@ -84,12 +85,17 @@ impl Admission {
             next: 0,
         };
         Arc::new(Self {
-            bounds,
             table: Mutex::new(table),
             freed: Notify::new(),
             queued: Notify::new(),
             steps: Semaphore::new(STEPS),
         })
+    }
+
+    /// Changes the maximum number of connections, in total and per source. Existing connections stay open.
+    pub fn set_connections(&self, total: usize, per_source: usize) {
+        let bounds = &mut self.table().bounds;
+        (bounds.connections, bounds.connections_per_source) = (total, per_source);
     }
 
     /// Admits the connection of a bridge.
@@ -101,16 +107,16 @@ impl Admission {
         source: Source,
     ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
         let mut table = self.table();
-        table.check_source(source, &self.bounds)?;
-        if self.bounds.unauthenticated_per_source == 0
+        table.check_source(source)?;
+        if table.bounds.unauthenticated_per_source == 0
             && table.bridges.of(source) >= Limits::BRIDGES_OF_ADDRESS
         {
             return Err(Refused::Limit("unauthenticated_per_address"));
         }
-        if table.connections >= self.bounds.connections && !table.clients.shorten_queue(None) {
+        if table.connections >= table.bounds.connections && !table.clients.shorten_queue(None) {
             return Err(Refused::Limit("connections"));
         }
-        if table.bridges.len() >= self.bounds.unauthenticated {
+        if table.bridges.len() >= table.bounds.unauthenticated {
             table.bridges.displace(source)?;
         }
         let (permit, new) = self.enter(&mut table, source, Rank::Bridge);
@@ -128,7 +134,7 @@ impl Admission {
         self: &Arc<Self>,
         source: Source,
     ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
-        self.table().check_source(source, &self.bounds)?;
+        self.table().check_source(source)?;
         self.admit_proxy(source)
     }
 
@@ -141,7 +147,7 @@ impl Admission {
         source: Source,
     ) -> Result<(ConnectionPermit, Unauthenticated), Refused> {
         let mut table = self.table();
-        if table.connections >= self.bounds.connections
+        if table.connections >= table.bounds.connections
             && !table.clients.shorten_queue(Some(source))
         {
             return Err(Refused::Limit("connections"));
@@ -163,7 +169,7 @@ impl Admission {
     pub fn reserve(self: &Arc<Self>, source: Source) -> Option<ConnectionPermit> {
         let mut table = self.table();
         let has_room =
-            table.connections < self.bounds.connections || table.clients.shorten_queue(None);
+            table.connections < table.bounds.connections || table.clients.shorten_queue(None);
         has_room.then(|| self.permit(&mut table, source))
     }
 
@@ -225,7 +231,8 @@ impl Admission {
 }
 
 impl Table {
-    fn check_source(&self, source: Source, bounds: &Bounds) -> Result<(), Refused> {
+    fn check_source(&self, source: Source) -> Result<(), Refused> {
+        let bounds = &self.bounds;
         let connections = self.per_source.get(&source).copied().unwrap_or_default();
         if connections >= bounds.connections_per_source {
             return Err(Refused::Limit(match connections >= bounds.connections {

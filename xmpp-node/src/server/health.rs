@@ -51,6 +51,7 @@ impl Node {
             .set(signed(router.persistent_bytes()));
         if !router.cluster().is_empty() {
             self.metrics.show_quotas(&router);
+            self.show_size(&router);
         }
         let totals = router.user_totals();
         let (rooms, occupants) = router

@@ -231,6 +231,7 @@ impl Host {
                 snapshot_log_bytes: 64 * 1024,
                 ..Limits::default()
             },
+            size: Default::default(),
             timing: setup.timing.clone(),
             tls: Arc::clone(&self.tls),
             web: None,

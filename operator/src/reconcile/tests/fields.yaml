@@ -36,6 +36,7 @@ groups:
     rows:
       hibernated: true
       imagePullPolicy: Always
+      expectedUsers: 20000
       config: {limits: {state_bytes: 134217728}}
       limits.budgets: {roster: 100Mi}
       limits.connections: 2000

@@ -57,11 +57,14 @@ fn advice(member: &str, capacity: &Capacity) -> Option<String> {
         ),
         Resource::Budget => (
             format!("the budget of {}", capacity.name),
-            "spec.limits.budgets",
+            "spec.expectedUsers or spec.limits.budgets",
         ),
         Resource::State => ("the memory for queued stanzas".to_owned(), STATE_BYTES),
         Resource::Offline => ("offline storage".to_owned(), STATE_BYTES),
-        Resource::Users => ("the list of users".to_owned(), "spec.config.clients.users"),
+        Resource::Users => (
+            "the list of users".to_owned(),
+            "spec.expectedUsers, or spec.config.clients.users if it is set",
+        ),
         Resource::Files => (
             "the total upload quota".to_owned(),
             "spec.chat.upload.totalSize",
@@ -73,4 +76,4 @@ fn advice(member: &str, capacity: &Capacity) -> Option<String> {
     Some(format!("{subject} is filling up: raise {field}"))
 }
 
-const STATE_BYTES: &str = "spec.config.limits.state_bytes";
+const STATE_BYTES: &str = "spec.expectedUsers or spec.config.limits.state_bytes";

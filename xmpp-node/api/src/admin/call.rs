@@ -18,7 +18,7 @@ use super::RequiredRole::{Admin, Backup, Reader};
 use super::check::{abuse, chat, domains, *};
 use super::*;
 use crate::address::HostPort;
-use crate::config::{Fault, cluster_id_fault, name_fault};
+use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
 
 declare::requests! {
     /// Returns the status of the node and its cluster.
@@ -307,6 +307,15 @@ declare::requests! {
     "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
         role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
         change: [serde_json::to_string(body).ok()?];
+    /// Sets the expected number of users, from which the default limits and budgets follow. Requires level 6.
+    "set_size" SetSize {
+        /// 1 to 1 000 000. If omitted, the default of 10 000 is restored.
+        #[serde(default)]
+        expected_users: Option<u32>,
+    } -> ClusterLimits,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("expected_users", expected_users.and_then(expected_users_fault))], object: [],
+        change: [expected_users.map_or_else(|| "default".to_owned(), |it| it.to_string())];
     /// Shows the contact addresses of the service.
     "show_contacts" ShowContacts {} -> Contacts,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];

@@ -50,7 +50,7 @@ pub struct Upload {
     pub file_bytes: Option<u64>,
     /// Daily upload quota per user. Default ten times the maximum file size.
     pub daily_bytes: Option<u64>,
-    /// Maximum total size of all files. Default 4 GiB, or no limit with an S3 bucket.
+    /// Maximum total size of all files. Default 4 MiB per user but at least 4 GiB, or no limit with an S3 bucket.
     pub total_bytes: Option<u64>,
     /// File retention in days. Default 30.
     pub days: u32,
@@ -90,7 +90,7 @@ impl Upload {
             .unwrap_or_else(|| self.file_limit().saturating_mul(10))
     }
 
-    /// [`Self::total_bytes`], or its default; `None` if there is no limit.
+    /// [`Self::total_bytes`], or its lowest default; `None` if there is no limit.
     #[must_use]
     pub fn total_limit(&self) -> Option<u64> {
         self.total_bytes

@@ -37,7 +37,7 @@ pub struct LimitChange {
     pub session_queue_bytes: Option<usize>,
     /// Maximum number of bytes queued for all sessions together.
     pub state_bytes: Option<usize>,
-    /// Budgets in bytes by module name; `null` restores the default, a quarter of `state_bytes`.
+    /// Budgets in bytes by module name; `null` restores the default, which follows from the expected number of users.
     pub budgets: BTreeMap<String, Option<u64>>,
 }
 

@@ -110,6 +110,9 @@ fn the_tag_of_every_request_is_its_name() {
             budgets: [(name(), None)].into(),
             ..LimitChange::default()
         }),
+        Request::SetSize {
+            expected_users: Some(1),
+        },
         Request::ShowContacts {},
         Request::SetContacts {
             addresses: [(name(), vec![name()])].into(),

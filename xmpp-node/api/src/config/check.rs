@@ -78,6 +78,12 @@ pub fn bounds() -> Vec<Bounds> {
     limits.chain(timing).collect()
 }
 
+/// The rule that an expected number of users breaks, if any.
+#[must_use]
+pub fn expected_users_fault(users: u32) -> Option<&'static str> {
+    (!(1..=1_000_000).contains(&users)).then_some("must be 1 to 1000000")
+}
+
 impl Config {
     /// All validation errors, in file order.
     #[must_use]
@@ -153,6 +159,10 @@ impl Config {
         note(
             "cluster.id",
             self.cluster.id.as_deref().and_then(cluster_id_fault),
+        );
+        note(
+            "cluster.expected_users",
+            self.cluster.expected_users.and_then(expected_users_fault),
         );
         let many = self.xmpp.also_at.len() > MAX_ADDRESSES;
         note(

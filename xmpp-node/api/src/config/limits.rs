@@ -19,7 +19,8 @@ pub struct Limits {
     pub max_stanza_bytes: usize,
     /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
-    /// Maximum number of concurrent streams of all kinds. Default 10 000; 1 to 1 000 000.
+    /// Maximum number of concurrent streams of all kinds. From level 6, the default follows the
+    /// [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1 000 000.
     pub connections: usize,
     /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network counts as one address. 0
     /// means three quarters of `connections`, but at least 1 000. Default 0; 0 to `connections`.
@@ -57,8 +58,8 @@ pub struct Limits {
     /// limits` changes it later. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice `max_stanza_bytes`.
     pub session_queue_bytes: usize,
     /// Maximum number of bytes queued for all sessions together. The value is read when the cluster is initialised;
-    /// `xmpp cluster limits` changes it later. Default 268 435 456; 1 048 576 to 68 719 476 736, and at least
-    /// `session_queue_bytes`.
+    /// `xmpp cluster limits` changes it later. The default grows with the expected number of users. Default 268 435 456;
+    /// 1 048 576 to 68 719 476 736, and at least `session_queue_bytes`.
     pub state_bytes: usize,
     /// Maximum number of stanzas per session that are received but not yet accepted. At the limit, the node stops
     /// reading from the socket. Default 256; 1 to 65 536.

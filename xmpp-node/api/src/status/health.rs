@@ -26,6 +26,9 @@ pub struct Health {
     /// When the member last created a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<crate::time::Timestamp>,
+    /// The memory that is available to the member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
 }
 
 impl Health {
@@ -61,6 +64,7 @@ impl NodeStatus {
             store: self.store.clone(),
             backup_volume: None,
             last_backup: None,
+            memory_bytes: self.size.and_then(|it| it.memory_bytes),
         }
     }
 }

@@ -2,13 +2,20 @@
 
 use bytesize::ByteSize;
 use clap::Args;
-use xmpp_node_api::admin::{Contacts, LimitChange, Request, Response};
+use serde::Serialize;
+use xmpp_core::modules::sizing::Size;
+use xmpp_node_api::admin::{ClusterLimits, Contacts, LimitChange, Request, Response, call};
+use xmpp_node_api::config::expected_users_fault;
+use xmpp_node_api::status::SizeStatus;
 use xmpp_node_client::admin::AdminClient;
 
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, managed};
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitArguments {
+    /// Expected number of users, or "default" for 10000. All limits and budgets that you have not set follow from it.
+    #[arg(long, value_name = "COUNT", value_parser = expected_users_or_default, conflicts_with_all = ["session_queue_stanzas", "session_queue_bytes", "state_bytes", "budget"])]
+    expected_users: Option<ExpectedUsers>,
     /// Maximum number of stanzas queued per session.
     #[arg(long, value_name = "COUNT")]
     session_queue_stanzas: Option<usize>,
@@ -21,6 +28,19 @@ pub(crate) struct LimitArguments {
     /// Storage budget of a module, such as roster=1GiB or roster=default.
     #[arg(long, value_name = "MODULE=SIZE", value_parser = budget)]
     budget: Vec<(String, Option<u64>)>,
+}
+
+/// `None` is the default.
+#[derive(Clone, Copy, Debug)]
+struct ExpectedUsers(Option<u32>);
+
+/// The output of `xmpp cluster limits`.
+#[derive(Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    limits: ClusterLimits,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    size: Option<SizeStatus>,
 }
 
 #[derive(Debug, Args)]
@@ -42,17 +62,53 @@ pub(super) async fn limits(
         state_bytes: wanted.state_bytes.map(bytes),
         budgets: wanted.budget.into_iter().collect(),
     };
-    let is_change = change != LimitChange::default();
-    show(
-        client,
-        if is_change {
-            Request::SetLimits(change)
-        } else {
-            Request::ShowLimits {}
-        },
-        output,
-    )
-    .await
+    let limits = match wanted.expected_users {
+        Some(ExpectedUsers(expected_users)) => {
+            managed::refuse("spec.expectedUsers")?;
+            client.request(call::SetSize { expected_users }).await?
+        }
+        None if change == LimitChange::default() => client.request(call::ShowLimits {}).await?,
+        None => client.request(call::SetLimits(change)).await?,
+    };
+    let size = client.status().await?.size;
+    let shown = Shown { limits, size };
+    Answer::of(output, &shown, || table(&shown.rows()))
+}
+
+impl Shown {
+    fn rows(&self) -> Vec<(String, String)> {
+        let (mut rows, limits) = (Vec::new(), &self.limits);
+        let mut add = |name: &str, value: String| rows.push((name.to_owned(), value));
+        if let Some(size) = self.size {
+            let users = size.expected_users.map(|it| it.to_string());
+            add(
+                "expected_users",
+                users.unwrap_or_else(|| format!("{} (default)", Size::DEFAULT_USERS)),
+            );
+            add("users", format!("{} of {}", size.users, size.max_users));
+            add("rooms", size.max_rooms.to_string());
+            add(
+                "connections",
+                format!("{} on this node", size.max_connections),
+            );
+        }
+        add(
+            "session_queue_stanzas",
+            limits.session_queue_stanzas.to_string(),
+        );
+        add(
+            "session_queue_bytes",
+            ByteSize(limits.session_queue_bytes).to_string(),
+        );
+        add("state_bytes", ByteSize(limits.state_bytes).to_string());
+        for (module, it) in &limits.budgets {
+            add(
+                &format!("budget {module}"),
+                format!("{} of {}", ByteSize(it.used), ByteSize(it.limit)),
+            );
+        }
+        rows
+    }
 }
 
 pub(super) async fn contacts(
@@ -67,57 +123,36 @@ pub(super) async fn contacts(
             .or_default()
             .extend(Some(uri).filter(|it| !it.is_empty()));
     }
-    let is_change = !addresses.is_empty();
-    show(
-        client,
-        if is_change {
-            Request::SetContacts { addresses }
-        } else {
-            Request::ShowContacts {}
-        },
-        output,
-    )
-    .await
-}
-
-async fn show(client: &AdminClient, request: Request, output: Output) -> Result<Answer, Failure> {
+    let request = match addresses.is_empty() {
+        true => Request::ShowContacts {},
+        false => Request::SetContacts { addresses },
+    };
     let response = client.call(&request).await?;
     let rows = match &response {
-        Response::Limits(limits) => {
-            let queues = [
-                (
-                    "session_queue_stanzas",
-                    limits.session_queue_stanzas.to_string(),
-                ),
-                (
-                    "session_queue_bytes",
-                    ByteSize(limits.session_queue_bytes).to_string(),
-                ),
-                ("state_bytes", ByteSize(limits.state_bytes).to_string()),
-            ];
-            let budgets = limits.budgets.iter().map(|(module, it)| {
-                (
-                    format!("budget {module}"),
-                    format!("{} of {}", ByteSize(it.used), ByteSize(it.limit)),
-                )
-            });
-            queues
-                .map(|(name, value)| (name.to_owned(), value))
-                .into_iter()
-                .chain(budgets)
-                .collect()
-        }
         Response::Contacts(all) if !all.is_empty() => all
             .iter()
             .map(|(purpose, uris)| (purpose.clone(), uris.join(" ")))
             .collect(),
         _ => vec![("contact addresses".to_owned(), "none".to_owned())],
     };
-    Answer::of(output, &response, || {
-        rows.iter()
-            .map(|(name, value)| format!("{name:22}: {value}\n"))
-            .collect()
-    })
+    Answer::of(output, &response, || table(&rows))
+}
+
+fn table(rows: &[(String, String)]) -> String {
+    rows.iter()
+        .map(|(name, value)| format!("{name:22}: {value}\n"))
+        .collect()
+}
+
+/// Reads an expected number of users.
+pub(crate) fn expected_users(text: &str) -> Result<u32, &'static str> {
+    let users = text.parse().unwrap_or(0);
+    expected_users_fault(users).map_or(Ok(users), Err)
+}
+
+fn expected_users_or_default(text: &str) -> Result<ExpectedUsers, &'static str> {
+    let users = (text != "default").then(|| expected_users(text));
+    users.transpose().map(ExpectedUsers)
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {

@@ -44,7 +44,8 @@ pub(super) async fn send(
     done: &AtomicU64,
 ) -> Result<(), Failure> {
     let ((sender, mut batches), source) = (mpsc::channel(1), Arc::clone(source));
-    let making = spawn_blocking(move || make(&source, pass, &sender));
+    let max_rooms = totals.max_rooms.map_or(ROOMS, |it| it as usize);
+    let making = spawn_blocking(move || make(&source, pass, max_rooms, &sender));
     while let Some(records) = batches.recv().await {
         let request = call::Import(
             Import {
@@ -74,6 +75,7 @@ pub(super) async fn send(
 fn make(
     source: &Source,
     pass: Pass,
+    max_rooms: usize,
     sender: &mpsc::Sender<Vec<Record>>,
 ) -> Result<(Found, Remarks), xmpp_migrate::Error> {
     let (mut found, mut too_large) = (Found::default(), Notes::default());
@@ -81,7 +83,7 @@ fn make(
     let mut remarks = source.records(&mut |record| {
         found.count(&record.data);
         if pass == Pass::Check {
-            bounds.count(&record, &mut too_large);
+            bounds.count(&record, max_rooms, &mut too_large);
         }
         if pass == Pass::Count
             || pass == Pass::CheckBudgets && matches!(record.data, RecordData::Archive(_))
@@ -163,12 +165,15 @@ struct Bounds {
 }
 
 impl Bounds {
-    fn count(&mut self, record: &Record, left_out: &mut Notes) {
+    fn count(&mut self, record: &Record, max_rooms: usize, left_out: &mut Notes) {
         match &record.data {
             RecordData::Room(_) => {
                 self.rooms += 1;
-                if self.rooms > ROOMS {
-                    left_out.add(&format!("rooms: a cluster may have {ROOMS}"), &record.owner);
+                if self.rooms > max_rooms {
+                    left_out.add(
+                        &format!("rooms: a cluster may have {max_rooms}"),
+                        &record.owner,
+                    );
                 }
             }
             RecordData::User(user) => {
@@ -226,6 +231,7 @@ mod tests {
                     owner,
                     data: RecordData::User(user),
                 },
+                ROOMS,
                 &mut left_out,
             );
         }

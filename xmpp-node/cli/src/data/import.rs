@@ -8,8 +8,10 @@ use std::sync::atomic::AtomicU64;
 use clap::Args;
 use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::sizing::Size;
 use xmpp_migrate::{DomainKind, Options, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
+use xmpp_node_api::status::SizeStatus;
 use xmpp_node_client::admin::AdminClient;
 
 use super::batches::{self, Pass};
@@ -48,7 +50,7 @@ impl ImportArguments {
         output: Output,
     ) -> Result<Answer, Failure> {
         // A node that cannot be reached is told before a long read.
-        client.status().await?;
+        let size = client.status().await?.size;
         let source = Arc::new(self.read(output).await?);
         let (formats, domains) = (source.formats().clone(), source.domains());
         let mut steps = missing_domains(client, &domains).await?;
@@ -58,6 +60,7 @@ impl ImportArguments {
             false => Pass::CheckBudgets,
         };
         let (mut totals, done) = (Totals::default(), AtomicU64::new(0));
+        totals.max_rooms = size.map(|it| it.max_rooms);
         with_progress(
             output,
             &done,
@@ -67,7 +70,7 @@ impl ImportArguments {
         .await?;
         steps.extend(missing_services(client, &totals.found).await?);
         let limits = client.request(call::ShowLimits {}).await?;
-        steps.extend(missing_space(&totals, &limits));
+        steps.extend(missing_size(&totals, &limits, size));
         for step in &mut steps {
             step.fix = crate::managed::advice(&step.fix);
         }
@@ -242,12 +245,57 @@ async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<
     }))
 }
 
+/// A higher expected number of users, if the import exceeds it and that helps, and then the limits that must still be raised.
+fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStatus>) -> Vec<Step> {
+    let steps = missing_space(totals, totals.user_space, limits);
+    let Some(status) = status else {
+        return steps;
+    };
+    let (old, users) = (
+        Size::new(status.expected_users),
+        status.users + totals.new_users,
+    );
+    let expected = Size::covering(users);
+    let (new, mut raised) = (Size::new(Some(expected)), limits.clone());
+    // A limit that differs from its default was set explicitly, and does not follow the size.
+    if limits.state_bytes == old.state_bytes() {
+        raised.state_bytes = new.state_bytes();
+    }
+    for (module, budget) in &mut raised.budgets {
+        if budget.limit == old.budget(module, limits.state_bytes) {
+            budget.limit = new.budget(module, raised.state_bytes);
+        }
+    }
+    let user_space = match status.max_users == u64::from(old.max_users()) {
+        true => {
+            Some(new.max_users().into()).map(|most: u64| (most.saturating_sub(status.users), most))
+        }
+        false => totals.user_space,
+    };
+    let remaining = missing_space(totals, user_space, &raised);
+    if users <= old.users() || remaining.len() >= steps.len() {
+        return steps;
+    }
+    let first = Step {
+        why: format!(
+            "There will be {users} users, but the cluster is sized for {}",
+            old.users()
+        ),
+        fix: format!("xmpp cluster limits --expected-users {expected}"),
+    };
+    [first].into_iter().chain(remaining).collect()
+}
+
 /// The limits that must be raised. Each gets a quarter more than it needs, since the sizes are estimates, and people will add more.
-fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
+fn missing_space(
+    totals: &Totals,
+    user_space: Option<(u64, u64)>,
+    limits: &ClusterLimits,
+) -> Vec<Step> {
     let (mut steps, raised) = (Vec::new(), |bytes: u64| {
         (bytes + bytes / 4).div_ceil(1 << 20)
     });
-    if let Some((free, most)) = totals.user_space.filter(|it| it.0 < totals.new_users) {
+    if let Some((free, most)) = user_space.filter(|it| it.0 < totals.new_users) {
         let needed = most - free + totals.new_users;
         steps.push(Step {
             why: format!(
@@ -281,4 +329,55 @@ fn missing_space(totals: &Totals, limits: &ClusterLimits) -> Vec<Step> {
         }
     }
     steps
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::Budget;
+
+    use super::*;
+
+    #[test]
+    fn a_large_import_asks_for_the_size_and_for_the_explicit_limits_that_are_too_low() {
+        let size = Size::new(None);
+        let fixes = |new_users: u64, max_users, roster| {
+            let totals = Totals {
+                new_users,
+                budgets: [("roster".to_owned(), new_users << 13)].into(),
+                user_space: Some((max_users, max_users)),
+                ..Totals::default()
+            };
+            let limits = ClusterLimits {
+                session_queue_stanzas: 1,
+                session_queue_bytes: 1,
+                state_bytes: size.state_bytes(),
+                budgets: [(
+                    "roster".to_owned(),
+                    Budget {
+                        used: 0,
+                        limit: roster,
+                    },
+                )]
+                .into(),
+            };
+            let status = SizeStatus {
+                max_users,
+                ..SizeStatus::default()
+            };
+            let steps = missing_size(&totals, &limits, Some(status));
+            Vec::from_iter(steps.into_iter().map(|it| it.fix))
+        };
+        let (users, roster) = (
+            size.max_users().into(),
+            size.budget("roster", size.state_bytes()),
+        );
+        let sized = "xmpp cluster limits --expected-users 33000";
+        assert_eq!(fixes(10_000, users, roster), [""; 0]);
+        assert_eq!(fixes(32_768, users, roster), [sized]);
+        assert_eq!(
+            fixes(32_768, users, 1 << 20),
+            [sized, "xmpp cluster limits --budget roster=320MiB"]
+        );
+        assert!(fixes(32_768, 10_000, roster)[1].starts_with("set clients.users to 40960 "));
+    }
 }

@@ -62,6 +62,9 @@ pub(super) struct Totals {
     /// How many more users `clients.users` allows, and its value.
     #[serde(skip)]
     pub(super) user_space: Option<(u64, u64)>,
+    /// The maximum number of rooms, if the cluster reports it.
+    #[serde(skip)]
+    pub(super) max_rooms: Option<u64>,
     #[serde(flatten)]
     pub(super) remarks: Remarks,
 }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
+use xmpp_core::modules::sizing::Size;
+use xmpp_node::runtime::cgroup;
 use xmpp_node::settings::PASSWORDS;
 use xmpp_node::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_node::tls::{self, ComponentFiles};
@@ -44,8 +46,11 @@ pub(crate) struct InitCommand {
     /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
+    /// Expected number of users, from which the limits and budgets follow [default: 10000].
+    #[arg(long, value_name = "COUNT", value_parser = cluster::settings::expected_users)]
+    expected_users: Option<u32>,
     /// Leave the node empty, so that `xmpp restore` can create the cluster from a backup.
-    #[arg(long, conflicts_with_all = ["certificate_file", "upload_url"])]
+    #[arg(long, conflicts_with_all = ["certificate_file", "upload_url", "expected_users"])]
     for_restore: bool,
 }
 
@@ -115,6 +120,13 @@ impl InitCommand {
             owners: Vec::new(),
         };
         let mut requests = vec![chat, rooms];
+        if let expected_users @ Some(_) = self.expected_users {
+            let (size, memory) = (Size::new(expected_users), cgroup::available_memory());
+            if let Some(fault) = memory.and_then(|it| size.memory_fault(it, "this host")) {
+                return Err(Failure::Usage(format!("--expected-users: {fault}")));
+            }
+            requests.insert(0, Request::SetSize { expected_users });
+        }
         if let (Some(certificate), Some(key)) = (&self.certificate_file, &self.key_file) {
             let certificate = given(ComponentFiles {
                 certificate: certificate.clone(),

@@ -46,7 +46,7 @@ pub struct Settings {
     pub file_bytes: u64,
     /// What one user may upload in a day.
     pub daily_bytes: u64,
-    /// What the files in the store, or those in the bucket, may take together.
+    /// What the files in the store, or those in the bucket, may take together, or [`DEFAULT_QUOTA`]. See [`total_bytes`].
     pub total_bytes: u64,
     /// The whole days for which a file stays.
     pub days: u32,
@@ -97,6 +97,20 @@ pub struct Uploads {
 #[must_use]
 pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
+}
+
+/// As [`Settings::total_bytes`], it lets the quota follow the size of the cluster. It needs level 6.
+pub const DEFAULT_QUOTA: u64 = 0;
+
+/// The quota for all files that is in effect with these settings.
+#[must_use]
+pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
+    match settings.total_bytes {
+        DEFAULT_QUOTA if router.level() >= Level::V0_4 => {
+            router.size().file_bytes(router.lasting_users() as u64)
+        }
+        bytes => bytes,
+    }
 }
 
 /// Whether a file is beyond a pending retention at the time `now`, and so out of service.

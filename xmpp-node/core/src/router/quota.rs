@@ -15,11 +15,14 @@ use serde::{Deserialize, Serialize};
 use super::sessions::item::cost_of;
 use super::sessions::queue::{Gone, Load};
 use super::{
-    ConfigureError, Item, Level, Limits, Position, Queue, Router, Session, SessionId, User, legacy,
+    ConfigureError, Effects, Item, Level, Limits, Position, Queue, Router, Session, SessionId,
+    User, legacy,
 };
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
-use crate::modules::each_module;
+pub(super) use crate::modules::sizing::BUDGET_SHARE;
+use crate::modules::sizing::Size;
+use crate::modules::{each_module, sizing};
 use crate::stanza::RoutedStanza;
 
 /// One user may fill this part of the free space, all sessions together. However many users take as
@@ -27,8 +30,6 @@ use crate::stanza::RoutedStanza;
 const USER_SHARE: u64 = 4;
 /// The equal part of a guest assumes at least this many users.
 const GUEST_PARTS: u64 = 1024;
-/// The default budget of a module is this part of [`Limits::state_bytes`].
-pub(super) const BUDGET_SHARE: u64 = 4;
 
 /// The bytes that a module stores, and may store. Beyond its limit, a module refuses what would make its state grow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,7 +60,28 @@ pub struct LimitChange {
     pub budgets: Vec<(String, Option<u64>)>,
 }
 
+impl Effects<'_> {
+    /// Gives [`Limits::state_bytes`] the default of a new size, if it has the default of the current one.
+    pub(crate) fn resize_queues(&mut self, new: Size) -> Result<(), ConfigureError> {
+        let is_default = self.limits.state_bytes == self.size().state_bytes();
+        let state_bytes = new.state_bytes().max(self.limits.queue_bytes);
+        self.router.set_limits(&LimitChange {
+            state_bytes: is_default.then_some(state_bytes),
+            ..LimitChange::default()
+        })
+    }
+}
+
 impl Router {
+    /// The size from which the default limits and budgets follow.
+    #[must_use]
+    pub fn size(&self) -> Size {
+        match self.level >= Level::V0_4 {
+            true => Size::new(sizing::expected_users(self)),
+            false => Size::MINIMUM,
+        }
+    }
+
     /// The budget of each module that stores something of variable size, by its name.
     #[must_use]
     pub fn budgets(&self) -> Vec<(&'static str, Budget)> {
@@ -100,7 +122,7 @@ impl Router {
             used: entry.used,
             limit: entry
                 .budget
-                .unwrap_or(self.limits.state_bytes / BUDGET_SHARE),
+                .unwrap_or_else(|| self.size().budget(M::NAME, self.limits.state_bytes)),
         }
     }
 

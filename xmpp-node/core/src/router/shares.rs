@@ -100,6 +100,10 @@ pub(crate) enum Shortage {
 impl fmt::Display for Shortage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Full(pool @ ("roster" | "pep" | "muc" | "rooms")) => write!(
+                f,
+                "The budget `{pool}` of the server is full; an administrator can raise it, or the expected number of users"
+            ),
             Self::Full(pool) => write!(f, "The budget `{pool}` of the server is full"),
             Self::Share(who, pool) => {
                 write!(f, "The share of {who} in the budget `{pool}` is used up")

@@ -33,28 +33,28 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             format!("module {module}"),
             format!("the memory budget of {module}"),
             "at the limit, clients get resource-constraint errors",
-            format!("{TOP_USERS}; {IF_MEMORY} --budget {module}=SIZE"),
+            format!("{TOP_USERS}; {RESIZE}; {IF_MEMORY} --budget {module}=SIZE"),
         ),
         Resource::State => (
             Code::StateNearlyFull,
             "limit state_bytes".to_owned(),
             "the memory for queued stanzas".to_owned(),
             "at the limit, all stanzas are returned as errors",
-            format!("reconnect the bridges that have queued stanzas in `xmpp status`; {IF_MEMORY} --state-bytes SIZE"),
+            format!("reconnect the bridges that have queued stanzas in `xmpp status`; {RESIZE}; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Offline => (
             Code::OfflineNearlyFull,
             "limit state_bytes".to_owned(),
             "offline message storage (half of state_bytes)".to_owned(),
             "at the limit, messages for offline users are returned as errors",
-            format!("{TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
+            format!("{TOP_USERS}; {RESIZE}; {IF_MEMORY} --state-bytes SIZE"),
         ),
         Resource::Users => (
             Code::UsersNearlyFull,
             "limit clients.users".to_owned(),
             "the list of users".to_owned(),
             "at the limit, no user can be added",
-            "raise clients.users in node.toml of all nodes, and restart them one at a time".to_owned(),
+            format!("{RESIZE}; if node.toml sets clients.users, raise it on all nodes, and restart them one at a time"),
         ),
         Resource::Files => (
             Code::FilesNearlyFull,
@@ -84,7 +84,10 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
 }
 
 const TOP_USERS: &str = "`xmpp abuse top` shows the heaviest users";
-const IF_MEMORY: &str = "if the nodes have enough memory, run: xmpp cluster limits";
+const RESIZE: &str =
+    "if the number of users has grown, run `xmpp cluster limits --expected-users COUNT`";
+const IF_MEMORY: &str =
+    "to raise only this limit, if the nodes have enough memory, run: xmpp cluster limits";
 const SMALLER_STORE: &str =
     "to shrink a store, see \"All disks are full\" in docs/how-to/capacity.md";
 
@@ -101,6 +104,8 @@ mod tests {
             (Resource::StoreDisk, "store_disk_nearly_full", "store.dir"),
             (Resource::Budget, "budget_nearly_full", "--budget pep="),
             (Resource::Budget, "budget_nearly_full", "xmpp abuse top"),
+            (Resource::Budget, "budget_nearly_full", "--expected-users"),
+            (Resource::Users, "users_nearly_full", "--expected-users"),
             (Resource::State, "state_nearly_full", "--state-bytes"),
             (Resource::Offline, "offline_nearly_full", "--state-bytes"),
             (Resource::Users, "users_nearly_full", "clients.users"),

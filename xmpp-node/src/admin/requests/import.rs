@@ -79,11 +79,11 @@ impl Node {
         let (mut steps, left_out) =
             converted.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
         let users = self.streams.applied.router().lasting_users() as u64;
-        let free_users = u64::from(self.settings.clients.users).saturating_sub(users);
+        let max_users = u64::from(self.max_users());
         let mut done = Imported {
             left_out,
-            free_users,
-            max_users: self.settings.clients.users.into(),
+            free_users: max_users.saturating_sub(users),
+            max_users,
             ..Imported::default()
         };
         steps.retain(|step| estimate(&self.streams.applied.router(), step, &mut done));
@@ -110,12 +110,13 @@ impl Node {
             key,
             dry_run: import.dry_run,
         };
+        let max_users = self.max_users();
         Ok(Converter::new(
             &self.streams.applied.router(),
             &import.records,
             Box::new(passwords),
             Timestamp::now(),
-            self.settings.clients.users,
+            max_users,
         ))
     }
 

@@ -21,11 +21,14 @@ impl Node {
         let files = FileUsage {
             store_bytes: upload::uploads(&router).bytes(false),
             bucket_bytes: upload::uploads(&router).bytes(true),
-            limit: upload.as_ref().and_then(|it| it.total_limit()),
+            limit: upload::uploads(&router)
+                .settings()
+                .map(|it| upload::total_bytes(&router, it))
+                .filter(|it| *it < u64::MAX),
         };
         Ok(Storage {
             users: router.lasting_users() as u64,
-            max_users: self.settings.clients.users.into(),
+            max_users: self.streams.domains.max_users(&router).into(),
             stores: stores.collect(),
             files: (upload.is_some() || files != FileUsage::default()).then_some(files),
             budgets,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
+use xmpp_core::modules::upload::{Command, DEFAULT_QUOTA, Keys, Settings, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use zeroize::Zeroizing;
@@ -23,22 +23,22 @@ impl Node {
         &self,
         wanted: Option<&Upload>,
     ) -> Result<Option<Command>, AdminError> {
-        let (old, is_on) = {
+        let (old, old_total, level) = {
             let router = self.streams.applied.router();
             (
                 self.last_upload_settings(&router),
-                uploads(&router).settings().is_some(),
+                uploads(&router).settings().map(|it| it.total_bytes),
+                router.level(),
             )
         };
+        let is_on = old_total.is_some();
         let Some(mut new) = wanted.cloned() else {
             return Ok(is_on.then_some(Command::Stop));
         };
         let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
         if let Some(bucket) = &mut new.bucket {
             // A member of an older release cannot read settings with these fields.
-            if (bucket.prefix.is_some() || bucket.ca.is_some())
-                && self.streams.applied.router().level() < Level::V0_4
-            {
+            if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::V0_4 {
                 let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
                 let mut error = self.level_failure(refused, Level::V0_4);
                 error.message = format!(
@@ -52,7 +52,11 @@ impl Node {
                 probe(bucket).await?;
             }
         }
-        if is_on && old.as_ref() == Some(&new) {
+        let total_bytes = match new.total_limit() {
+            Some(_) if new.total_bytes.is_none() && level >= Level::V0_4 => DEFAULT_QUOTA,
+            limit => limit.unwrap_or(u64::MAX),
+        };
+        if old_total == Some(total_bytes) && old.as_ref() == Some(&new) {
             return Ok(None);
         }
         let key = self
@@ -65,7 +69,7 @@ impl Node {
             url: new.url.trim_end_matches('/').to_owned(),
             file_bytes: new.file_limit(),
             daily_bytes: new.daily_limit(),
-            total_bytes: new.total_limit().unwrap_or(u64::MAX),
+            total_bytes,
             days: new.days,
             has_bucket: new.bucket.is_some(),
             sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,

@@ -2,7 +2,7 @@
 
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::Content;
-use xmpp_core::modules::upload::{Settings, uploads};
+use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, uploads};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Secret, Upload, UploadState};
 
@@ -53,6 +53,7 @@ fn without_bucket(settings: &Settings) -> Upload {
     };
     upload.file_bytes = Some(settings.file_bytes).filter(|it| *it != upload.file_limit());
     upload.daily_bytes = Some(settings.daily_bytes).filter(|it| *it != upload.daily_limit());
-    upload.total_bytes = Some(settings.total_bytes).filter(|it| Some(*it) != upload.total_limit());
+    upload.total_bytes = Some(settings.total_bytes)
+        .filter(|it| *it != DEFAULT_QUOTA && Some(*it) != upload.total_limit());
     upload
 }

@@ -68,7 +68,7 @@ impl Node {
             name: &name,
             expected,
             sealed: &sealed,
-            most: self.settings.clients.users,
+            most: self.max_users(),
         };
         self.configure_user(&name, &command).await
     }
@@ -152,7 +152,7 @@ impl Node {
                 ErrorCode::Unavailable,
                 "name: the cluster has the maximum number of users (clients.users)",
             )
-            .with_fix("raise clients.users in the configuration; or remove an unused user")),
+            .with_fix("run `xmpp cluster limits --expected-users COUNT`; if node.toml sets clients.users, raise clients.users; or remove an unused user")),
             other => other.map_err(|error| failure(self, error)),
         }
     }

@@ -12,6 +12,7 @@ use xmpp_core::router::{Command, ConfigureError};
 use xmpp_core::stream::Login;
 
 use super::Person;
+use crate::auth::domains::Domains;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
@@ -26,7 +27,7 @@ pub(crate) struct Users<'a> {
     pub(crate) applied: &'a AppliedState,
     pub(crate) proposals: &'a Proposals,
     pub(crate) contact: &'a LeaderContact,
-    pub(crate) max_users: u32,
+    pub(crate) domains: &'a Domains,
     pub(crate) domain: &'a str,
 }
 
@@ -37,7 +38,9 @@ pub(super) enum UpdateError {
         "this user name is already taken by a different account; an administrator must remove the existing user or set that user's password"
     )]
     AnotherPerson,
-    #[error("the cluster has the maximum number of users (clients.users)")]
+    #[error(
+        "the cluster has the maximum number of users: raise the expected number of users, or clients.users if it is set"
+    )]
     TooManyUsers,
     #[error(
         "a shared group has the maximum of 1000 members, or the shared_roster budget is exhausted"
@@ -101,7 +104,8 @@ impl Users<'_> {
             {
                 return Err(UpdateError::AnotherPerson);
             }
-            let (subject, most) = (person.subject.as_str().into(), self.max_users);
+            let subject = person.subject.as_str().into();
+            let most = self.domains.max_users(&self.applied.router());
             let command = accounts::Command::Admit {
                 user: user.clone(),
                 expected,

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::task::spawn_blocking;
-use xmpp_core::modules::upload::uploads;
+use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
 use xmpp_node_api::status::{
     BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
@@ -20,7 +20,7 @@ use xmpp_node_api::time::Timestamp;
 
 use self::history::History;
 use crate::node::Node;
-use crate::runtime::ticks;
+use crate::runtime::{cgroup, ticks};
 use crate::security::identity::{CAPACITY, STORE, write_atomically};
 
 /// What a node knows of its capacities beyond the replicated state.
@@ -33,6 +33,7 @@ struct Known {
     /// The free bytes of the store's disk, if that is not the disk of the node's directory.
     store_free: Option<u64>,
     last_backup: Option<Timestamp>,
+    memory_bytes: Option<u64>,
 }
 
 impl Capacities {
@@ -43,6 +44,11 @@ impl Capacities {
     /// The time of this node's last backup, as read within the last [`PERIOD`].
     pub(crate) fn last_backup(&self) -> Option<Timestamp> {
         self.lock().last_backup
+    }
+
+    /// The memory that is available to this node, as read within the last [`PERIOD`].
+    pub(crate) fn memory_bytes(&self) -> Option<u64> {
+        self.lock().memory_bytes
     }
 
     /// The newest report on the backup volume, unless it has expired.
@@ -63,7 +69,8 @@ impl Node {
         let mut all = self.disks(store);
         let router = self.streams.applied.router();
         if !router.cluster().is_empty() {
-            all.extend(replicated(&router, self.settings.clients.users.into()));
+            let max_users = self.streams.domains.max_users(&router);
+            all.extend(replicated(&router, max_users.into()));
         }
         let file_days = uploads(&router).settings().map(|it| it.days);
         drop(router);
@@ -108,6 +115,7 @@ impl Node {
         self.capacities.lock().history.resume(saved.clone());
         let mut has_failed = false;
         loop {
+            self.capacities.lock().memory_bytes = cgroup::available_memory();
             let dir = self.settings.dir.clone();
             let free = spawn_blocking(move || free_on_store_disk(&dir)).await;
             self.capacities.lock().store_free = free.ok().flatten();
@@ -161,9 +169,13 @@ fn replicated(router: &Router, max_users: u64) -> Vec<Capacity> {
     }
     let files = uploads(router);
     let quota = files.settings().filter(|it| it.total_bytes < u64::MAX);
-    all.extend(
-        quota.map(|it| Capacity::new(Resource::Files, files.bytes(it.has_bucket), it.total_bytes)),
-    );
+    all.extend(quota.map(|it| {
+        Capacity::new(
+            Resource::Files,
+            files.bytes(it.has_bucket),
+            total_bytes(router, it),
+        )
+    }));
     all
 }
 

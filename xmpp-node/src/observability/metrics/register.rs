@@ -41,6 +41,11 @@ impl Metrics {
         }
     }
 
+    /// Sets a value of `xmpp_limit` that changes while the node runs.
+    pub(crate) fn show_limit(&self, name: &'static str, value: u64) {
+        self.limit.get_or_create(&Named { name }).set(signed(value));
+    }
+
     /// Gives every metric its name and its help text.
     pub(super) fn register(&mut self, limits: &Limits, clients: &Clients) {
         let r = &mut self.registry;

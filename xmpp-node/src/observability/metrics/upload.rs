@@ -8,7 +8,8 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetri
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;
-use xmpp_core::modules::upload::Uploads;
+use xmpp_core::modules::upload::{total_bytes, uploads};
+use xmpp_core::router::Router;
 
 use super::signed;
 
@@ -50,13 +51,14 @@ const GAUGES: [(&str, &str); 4] = [
 
 impl UploadMetrics {
     /// Sets the gauges.
-    pub(crate) fn observe(&self, state: &Uploads) {
+    pub(crate) fn observe(&self, router: &Router) {
+        let state = uploads(router);
         let settings = state.settings();
         *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) = state.keys().map(|_| {
             [
                 state.bytes(settings.is_some_and(|it| it.has_bucket)),
                 settings
-                    .map(|it| it.total_bytes)
+                    .map(|it| total_bytes(router, it))
                     .filter(|it| *it < u64::MAX)
                     .unwrap_or(0),
                 state.slots().len() as u64,

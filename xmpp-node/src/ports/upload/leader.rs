@@ -38,7 +38,7 @@ impl Files {
             self.context
                 .metrics
                 .upload
-                .observe(uploads(&self.context.applied.router()));
+                .observe(&self.context.applied.router());
             let Some((bucket, keys)) = self.led_bucket() else {
                 // Slots may wait already when this node becomes the leader.
                 tokio::select! {

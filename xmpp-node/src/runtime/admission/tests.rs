@@ -232,3 +232,20 @@ async fn only_a_client_that_is_slow_by_itself_loses_its_place() {
     assert_eq!(tokio::join!(displacing, early).1, "pppp pp p p w");
     assert_eq!(all(), "pdpp pp p p p");
 }
+
+#[test]
+fn a_changed_maximum_applies_to_the_next_connection() {
+    let admission = Admission::new(BOUNDS);
+    let _held = admitted(&admission, source(1), 2);
+    admission.set_connections(2, 2);
+    assert_eq!(
+        admission.admit(source(2)).err(),
+        Some(Refused::Limit("connections"))
+    );
+    admission.set_connections(3, 2);
+    assert_eq!(
+        admission.admit(source(1)).err(),
+        Some(Refused::Limit("connections_per_address"))
+    );
+    assert!(admission.admit(source(2)).is_ok());
+}

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
     AdminError, DirectoryFault, DirectoryStatus, DomainStatus, ErasureStatus, ErasureTarget,
     ErrorCode, JitsiStatus, PendingErasure,
 };
-use xmpp_node_api::status::{LevelStatus, NodeStatus, StoreBackend, StoreStatus};
+use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
 use xmpp_node_api::time::Timestamp;
 
 use crate::plan::tests::node;
@@ -29,6 +30,8 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) directories_fail: bool,
     /// Whether it is of release 0.4.0, and has a certificate that is valid today.
     pub(in crate::reconcile) is_current: bool,
+    /// The number of users in its status.
+    pub(in crate::reconcile) users: u64,
 }
 
 /// Everything that requests set, mostly as the fields of the last one.
@@ -44,6 +47,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) chat: Option<Value>,
     store: Option<Value>,
     pub(in crate::reconcile) limits: BTreeMap<String, u64>,
+    pub(in crate::reconcile) expected_users: Option<u32>,
     pub(in crate::reconcile) web: BTreeMap<String, Value>,
 }
 
@@ -89,7 +93,7 @@ impl State {
                 self.change(request, name.to_owned(), fields);
                 match request {
                     "put_bridge" | "rotate_bridge" => self.settings.bridges[name].clone(),
-                    "set_limits" => self.limits(),
+                    "set_limits" | "set_size" => self.limits(),
                     _ => json!({}),
                 }
             }
@@ -135,6 +139,9 @@ impl State {
             "remove_jitsi" => held.jitsi = None,
             "set_chat" => self.set_chat(fields),
             "move_store" => held.store = Some(fields.clone()),
+            "set_size" => {
+                held.expected_users = fields["expected_users"].as_u64().map(|it| it as u32)
+            }
             "set_limits" => {
                 let limits = fields.as_object().expect("fields").iter();
                 let limits = limits.filter(|(_, value)| value.is_u64());
@@ -247,8 +254,13 @@ impl State {
     pub(in crate::reconcile) fn limits(&self) -> Value {
         let of =
             |key: &str, default: u64| self.settings.limits.get(key).copied().unwrap_or(default);
-        let state_bytes = of("state_bytes", 256 << 20);
-        let budget = |module| json!({ "used": 0, "limit": of(module, state_bytes / 4) });
+        let size = match self.level {
+            ..6 => Size::MINIMUM,
+            _ => Size::new(self.settings.expected_users),
+        };
+        let state_bytes = of("state_bytes", size.state_bytes());
+        let budget =
+            |module| json!({ "used": 0, "limit": of(module, size.budget(module, state_bytes)) });
         json!({
             "session_queue_stanzas": of("session_queue_stanzas", 10_000),
             "session_queue_bytes": of("session_queue_bytes", 16 << 20),
@@ -280,6 +292,11 @@ impl State {
             current: self.level,
             supported: self.level,
             blocked_by: Vec::new(),
+        });
+        status.size = (self.level >= 6).then(|| SizeStatus {
+            expected_users: held.expected_users,
+            users: self.users,
+            ..SizeStatus::default()
         });
         let found = ("found.test".to_owned(), Value::Null);
         let domains = held.domains.clone().into_iter().chain([found]);

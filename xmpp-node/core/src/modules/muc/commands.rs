@@ -7,8 +7,8 @@ use super::join::put_new_room;
 use super::owner::{configure_room, destroy_room, end_rooms};
 use super::suspension::release;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, ROOMS, Room, RoomService,
-    RoomSettings, ServicePolicy, THIS, Traits, find_room,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Room, RoomService, RoomSettings,
+    ServicePolicy, THIS, Traits, find_room,
 };
 use crate::jid::Jid;
 use crate::modules::erasure::{self, Target};
@@ -154,7 +154,9 @@ pub(super) fn put_room(
         .and_then(Jid::entity)
         .ok_or(ConfigureError::Unknown)?;
     let mut after = match (find_room(cx, name), &change.expected) {
-        (None, None) if cx.state(THIS).len() >= ROOMS => return Err(ConfigureError::Full),
+        (None, None) if cx.state(THIS).len() >= cx.size().rooms() => {
+            return Err(ConfigureError::Full);
+        }
         (None, None) => Room::default(),
         (None, Some(_)) => return Err(ConfigureError::Unknown),
         (Some(_), None) => return Err(ConfigureError::Exists),

@@ -92,7 +92,11 @@ impl Router {
         }
         let sizes = self.rooms().map(|(_, room)| room.occupants.len() as u64);
         vec![
-            ("rooms", self.state(THIS).len() as u64, ROOMS as u64),
+            (
+                "rooms",
+                self.state(THIS).len() as u64,
+                self.size().rooms() as u64,
+            ),
             ("room_occupants", sizes.max().unwrap_or(0), OCCUPANTS.into()),
             (
                 "kept_bytes",

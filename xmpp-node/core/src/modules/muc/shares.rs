@@ -4,8 +4,8 @@
 
 use super::state::Rooms;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Occupant, ROOMS, Room, RoomRequest, THIS,
-    find_occupant, find_room,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Occupant, Room, RoomRequest, THIS, find_occupant,
+    find_room,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -191,7 +191,7 @@ pub(super) fn claim_room(
 ) -> Result<(), StanzaCondition> {
     let budget = Budget {
         used: cx.state(THIS).len() as u64,
-        limit: ROOMS as u64,
+        limit: cx.size().rooms() as u64,
     };
     let pool = Pool {
         name: "rooms",

@@ -117,7 +117,7 @@ fn request(
             retry.empty(),
         ));
     }
-    if state.bytes(head.in_bucket).saturating_add(head.size) > settings.total_bytes {
+    if state.bytes(head.in_bucket).saturating_add(head.size) > super::total_bytes(cx, settings) {
         return Err(wait("the server has no space for further files"));
     }
     if state.slots.range(FileId::all_of(own.collection())).count() >= USER_SLOTS {

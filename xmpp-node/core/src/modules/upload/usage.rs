@@ -110,7 +110,7 @@ pub(super) fn check_share(
     settings: &Settings,
 ) -> Result<(), StanzaCondition> {
     let (place, used) = (usize::from(in_bucket), uploads(cx).bytes(in_bucket));
-    let (own, limit) = (bytes_of(cx, user)[place], settings.total_bytes);
+    let (own, limit) = (bytes_of(cx, user)[place], super::total_bytes(cx, settings));
     // The daily quota that an administrator has chosen stays usable on a small volume.
     let is_granted = own <= settings.daily_bytes.min(limit / 2);
     let pool = Pool {

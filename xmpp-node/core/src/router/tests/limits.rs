@@ -1,5 +1,7 @@
 //! Limits. A full queue causes an error and blocks nobody.
 
+mod size;
+
 use super::*;
 
 fn limits(queue_stanzas: u32, queue_bytes: u64, state_bytes: u64) -> Limits {

@@ -4,7 +4,7 @@ use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
 use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::{abuse, archive, erasure, password, push, transfer};
+use crate::modules::{abuse, archive, erasure, password, push, sizing::ExpectedUsers, transfer};
 use crate::stanza::{Kind, RoutedStanza};
 
 const ANN: &str = "ann@example.test";
@@ -48,6 +48,7 @@ fn used() -> Place {
     ] {
         place.ask("ann", kind, ANN, payload);
     }
+    place.harness.propose(1, &ExpectedUsers(Some(9)).into());
     use_abuse(&mut place);
     use_chat(&mut place);
     pep::use_pep(&mut place);

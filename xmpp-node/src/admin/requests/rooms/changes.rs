@@ -44,7 +44,7 @@ impl Node {
                 ConfigureError::Full => conflict(
                     "a limit is reached: 10000 rooms, 1000 affiliations per room, or the storage budget for rooms".to_owned(),
                 )
-                .with_fix("remove unused affiliations or rooms, or raise the budget with `xmpp cluster limits`"),
+                .with_fix("remove unused affiliations or rooms, or raise --expected-users or the budget with `xmpp cluster limits`"),
                 other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),
             });
         }

@@ -1,0 +1,23 @@
+//! The expected number of users, and the limits that follow from it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The size of the cluster, and the limits in effect on this node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SizeStatus {
+    /// The expected number of users. Omitted if the cluster has the default, 10 000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_users: Option<u32>,
+    /// The current number of users, excluding anonymous users.
+    pub users: u64,
+    /// Maximum number of users.
+    pub max_users: u64,
+    /// Maximum number of rooms.
+    pub max_rooms: u64,
+    /// Maximum number of connections to this node. The open file limit may have lowered it.
+    pub max_connections: u64,
+    /// The memory of the host or the limit of the node's control group, whichever is lower. Omitted if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+}

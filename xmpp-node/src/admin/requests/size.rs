@@ -1,0 +1,93 @@
+//! The request `set_size`, and the size of a new cluster.
+
+use xmpp_core::modules::sizing::{ExpectedUsers, Size};
+use xmpp_core::router::{Command, ConfigureError, Level, LimitChange};
+use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
+
+use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
+use crate::runtime::cgroup;
+
+impl Node {
+    pub(super) async fn set_size(&self, users: Option<u32>) -> Result<ClusterLimits, AdminError> {
+        let (old, present) = {
+            let router = self.streams.applied.router();
+            (router.size(), router.lasting_users() as u64)
+        };
+        let new = Size::new(users);
+        if let Some(message) = new.outgrown_fault(old, present) {
+            return Err(
+                AdminError::new(ErrorCode::Conflict, format!("expected_users: {message}"))
+                    .with_fix(format!(
+                        "use at least {}, or remove users first",
+                        Size::covering(present)
+                    )),
+            );
+        }
+        // A cluster that is too large for its memory must be able to shrink in steps.
+        if users.is_some() && (new.users() >= old.users() || old == Size::new(None)) {
+            self.require_memory("expected_users", new)?;
+        }
+        let command = ExpectedUsers(users).into();
+        let done = self.configure_at_level(&command, Level::V0_4).await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
+                ErrorCode::Conflict,
+                "expected_users: the queues hold more data than this size allows",
+            )
+            .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
+            error => self.level_failure(error, Level::V0_4),
+        })?;
+        // File settings from before level 6 have the default quota of that time.
+        let upload = self.chat().upload;
+        if let Some(command) = self.upload_command(upload.as_ref()).await? {
+            self.configure_cluster(&command.into()).await?;
+        }
+        self.cluster_limits()
+    }
+
+    /// Refuses to create a cluster whose size in the configuration file does not fit this node.
+    pub(super) fn check_first_size(&self) -> Result<(), AdminError> {
+        let users = self.settings.size.expected_users;
+        users.map_or(Ok(()), |_| {
+            self.require_memory("cluster.expected_users", Size::new(users))
+        })
+    }
+
+    /// Gives a new cluster the size in the configuration file.
+    pub(super) async fn set_first_size(&self) -> Result<(), AdminError> {
+        let keys = self.settings.size;
+        if keys.expected_users.is_none() {
+            return Ok(());
+        }
+        self.set_size(keys.expected_users).await?;
+        // The file overrides the size, even with the default value.
+        let change = LimitChange {
+            state_bytes: keys.state_bytes.map(|it| it as u64),
+            ..LimitChange::default()
+        };
+        self.configure_cluster(&Command::SetLimits(Box::new(change)))
+            .await
+    }
+
+    /// Refuses a size that does not fit the member with the least memory, among those that have reported theirs.
+    fn require_memory(&self, field: &str, size: Size) -> Result<(), AdminError> {
+        let others = self.consensus.members().into_iter();
+        let others = others.filter(|(_, member)| member.name != self.settings.name);
+        let others = others.filter_map(|(id, member)| {
+            Some((self.consensus.health(id)?.memory_bytes?, member.name))
+        });
+        let own = cgroup::available_memory().map(|it| (it, self.settings.name.clone()));
+        let Some((memory, name)) = others.chain(own).min() else {
+            return Ok(());
+        };
+        match size.memory_fault(memory, &format!("member {name}")) {
+            Some(message) => Err(AdminError::new(
+                ErrorCode::Conflict,
+                format!("{field}: {message}"),
+            )
+            .with_fix("lower the expected number of users, or give each member more memory")),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! The keys of the configuration file that set the size of the cluster, or override a limit that follows from it.
+
+/// The values of these keys if the file has them. Without them, the cluster's size decides.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SizeKeys {
+    /// `cluster.expected_users`.
+    pub expected_users: Option<u32>,
+    /// `clients.users`.
+    pub users: Option<u32>,
+    /// `limits.connections`.
+    pub connections: Option<usize>,
+    /// `limits.state_bytes`.
+    pub state_bytes: Option<usize>,
+}
+
+impl SizeKeys {
+    /// Whether this replicated limit follows the size of the cluster, because the file does not set it.
+    pub(crate) fn leaves_to_size(&self, key: &str) -> bool {
+        key == "limits.state_bytes" && self.state_bytes.is_none()
+    }
+}
