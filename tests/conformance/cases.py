@@ -34,7 +34,7 @@ def body(number):
 
 
 @case("XEP-0114, 3", "MUST")
-def a_header_is_answered_by_one_from_the_components_name_with_an_id(server):
+def the_response_header_has_the_component_name_and_a_stream_ID(server):
     attributes = server.connect().open(server.one.name)
     expect(attributes.get("from") == server.one.name, f"from {attributes.get('from')!r}")
     expect(attributes.get("id"), "no id")
@@ -48,7 +48,7 @@ def ids_of_streams_are_unique_and_long(server):
 
 
 @case("XEP-0114, 3", "MUST")
-def the_right_handshake_is_answered(server):
+def a_correct_handshake_is_accepted(server):
     server.bound(server.one)
 
 
@@ -62,7 +62,7 @@ def a_wrong_handshake_ends_the_stream_with_not_authorized(server):
 
 
 @case("XEP-0114, 3", "MUST")
-def one_components_secret_does_not_open_another_name(server):
+def a_secret_is_valid_only_for_its_own_component(server):
     peer = server.connect()
     peer.open(server.two.name)
     peer.shake(server.one.secret)
@@ -70,7 +70,7 @@ def one_components_secret_does_not_open_another_name(server):
 
 
 @case("RFC 6120, 4.9.1.2", "MUST")
-def a_name_that_is_not_known_gets_a_header_and_a_stream_error(server):
+def an_unknown_name_gets_a_header_and_a_stream_error(server):
     peer = server.connect()
     peer.open(f"nobody.{server.domain}")
     peer.shake("secret")
@@ -78,21 +78,21 @@ def a_name_that_is_not_known_gets_a_header_and_a_stream_error(server):
 
 
 @case("RFC 6120, 4.9.3.10", "MUST")
-def a_wrong_content_namespace_is_invalid_namespace(server):
+def a_wrong_content_namespace_causes_an_invalid_namespace_error(server):
     peer = server.connect()
     peer.open(server.one.name, content="jabber:nothing")
     peer.error("invalid-namespace")
 
 
 @case("RFC 6120, 4.9.3.10", "MUST")
-def a_wrong_stream_namespace_is_invalid_namespace(server):
+def a_wrong_stream_namespace_causes_an_invalid_namespace_error(server):
     peer = server.connect()
     peer.open(server.one.name, streams="http://etherx.jabber.org/nothing")
     peer.error("invalid-namespace", "bad-namespace-prefix")
 
 
 @case("RFC 6120, 4.9.3.12", "MUST")
-def a_stanza_before_the_handshake_is_not_authorized_and_goes_nowhere(server):
+def a_stanza_before_the_handshake_is_rejected_and_not_delivered(server):
     other = server.bound(server.two)
     peer = server.connect()
     peer.open(server.one.name)
@@ -102,21 +102,21 @@ def a_stanza_before_the_handshake_is_not_authorized_and_goes_nowhere(server):
 
 
 @case("RFC 6120, 4.4", "MUST")
-def the_end_of_a_stream_is_answered_by_the_servers_end(server):
+def the_server_answers_a_closing_tag_with_its_own(server):
     peer = server.bound(server.one)
     peer.send("</stream:stream>")
     expect(peer.next()[0] == "close", "no closing tag")
 
 
 @case("RFC 6120, 4.6.1", "MUST")
-def white_space_between_stanzas_is_a_sign_of_life(server):
+def whitespace_keepalives_are_accepted(server):
     peer = server.bound(server.one)
     peer.send(" \n\t ")
     answers(server, peer)
 
 
 @case("RFC 6120, 4.9.3.3", "care")
-def of_two_streams_of_one_name_one_ends_with_conflict(server):
+def a_duplicate_connection_causes_a_conflict_on_one_stream(server):
     first, second = server.bound(server.one), server.connect()
     second.open(server.one.name)
     second.shake(server.one.secret)
@@ -152,7 +152,7 @@ broken("an attribute given twice is not-well-formed", "RFC 6120, 4.9.3.13", "MUS
 broken("a character that XML forbids is not-well-formed", "RFC 6120, 4.9.3.13", "MUST", MESSAGE % "&#1;", "not-well-formed")
 broken("a raw control character is not-well-formed", "RFC 6120, 4.9.3.13", "MUST", MESSAGE % "\x01", "not-well-formed")
 broken("a prefix that is not declared is refused", "RFC 6120, 11.3", "MUST", MESSAGE % "<p:a/>", "not-well-formed", "bad-namespace-prefix")
-broken("bytes that are no UTF-8 are refused", "RFC 6120, 11.6", "MUST", b"<message>\xff\xfe</message>", "not-well-formed", "unsupported-encoding", "bad-format")
+broken("invalid UTF-8 is rejected", "RFC 6120, 11.6", "MUST", b"<message>\xff\xfe</message>", "not-well-formed", "unsupported-encoding", "bad-format")
 broken("text between stanzas is refused", "RFC 6120, 4.9.3.1", "MUST", "hello", "bad-format", "not-well-formed", "invalid-xml")
 
 
@@ -163,7 +163,7 @@ def the_five_predefined_entities_and_cdata_arrive_as_characters(server):
 
 
 @case("RFC 6120, 11.1", "care")
-def a_hundred_thousand_nested_elements_end_one_stream_and_no_more(server):
+def a_hundred_thousand_nested_elements_close_only_the_offending_stream(server):
     other, peer = server.bound(server.two), server.bound(server.one)
     peer.send("<message>" + "<a>" * 100_000)
     peer.error("policy-violation", "not-well-formed", "resource-constraint", "restricted-xml", "bad-format")
@@ -176,14 +176,14 @@ def a_stanza_of_ten_thousand_bytes_is_accepted(server):
 
 
 @case("RFC 6120, 13.12", "care")
-def a_stanza_without_end_ends_with_policy_violation(server):
+def an_unbounded_stanza_causes_a_policy_violation(server):
     peer = server.bound(server.one)
     peer.send("<message><body>" + "x" * 20_000_000)
     peer.error("policy-violation", "resource-constraint")
 
 
 @case("RFC 6120, 3", "care")
-def bytes_may_come_one_by_one(server):
+def input_can_arrive_one_byte_at_a_time(server):
     other, peer = pair(server)
     for byte in f"<message from='{server.one.name}' to='{server.two.name}'><body>é</body></message>".encode():
         peer.send(bytes([byte]))
@@ -255,7 +255,7 @@ def the_language_of_a_stanza_is_kept(server):
 
 
 @case("RFC 6120, 8.4", "MUST")
-def content_of_other_namespaces_arrives_as_it_was(server):
+def content_in_other_namespaces_arrives_unchanged(server):
     element = delivered(server, "<p:a xmlns:p='urn:x' p:b='1'><c xmlns='urn:y'>t</c></p:a>").find("{urn:x}a")
     expect(element is not None and element.get("{urn:x}b") == "1" and element.findtext("{urn:y}c") == "t", "something else")
 
@@ -275,7 +275,7 @@ def a_stanza_from_another_domain_ends_the_stream_with_invalid_from(server):
 
 
 @case("RFC 6120, 4.9.3.7", "SHOULD")
-def a_stanza_without_from_ends_the_stream_or_is_answered(server):
+def a_stanza_without_a_sender_closes_the_stream_or_gets_an_error(server):
     peer = server.bound(server.one)
     peer.send(f"<iq type='get' id='x' to='{server.domain}'>{PING}</iq>")
     kind = peer.element()
@@ -283,14 +283,14 @@ def a_stanza_without_from_ends_the_stream_or_is_answered(server):
 
 
 @case("RFC 6120, 4.9.3.24", "MUST")
-def a_child_that_is_no_stanza_is_unsupported_stanza_type(server):
+def an_unknown_top_level_element_causes_an_unsupported_stanza_type_error(server):
     peer = server.bound(server.one)
     peer.send("<pizza/>")
     peer.error("unsupported-stanza-type")
 
 
 @case("RFC 6120, 8.2.3", "MUST")
-def a_question_to_a_component_that_is_away_is_answered_once_with_its_id(server):
+def an_IQ_to_an_offline_component_gets_one_response_with_the_same_ID(server):
     """It may come back first: a server may wait for that, so this one is given time."""
     peer = server.bound(server.one)
     addresses = f"from='a@{server.one.name}/r' to='b@{server.two.name}'"
@@ -316,31 +316,31 @@ def an_error_is_never_answered_by_an_error(server):
 
 
 @case("RFC 6120, 8.2.3", "MUST")
-def a_question_that_the_server_does_not_know_is_answered_with_an_error(server):
+def an_unsupported_IQ_gets_an_error(server):
     answer = bounced(server, "<iq type='get' id='u' from='a@{one}' to='{domain}'><x xmlns='urn:unknown'/></iq>")
     expect((answer.get("type"), answer.get("id")) == ("error", "u"), show(answer))
 
 
 @case("RFC 6120, 8.2.3", "MUST")
-def a_question_without_id_is_refused(server):
+def an_IQ_without_an_ID_is_rejected(server):
     answer = bounced(server, "<iq type='get' from='a@{one}' to='{domain}'>" + PING + "</iq>")
     expect(answer.get("type") == "error" or answer.tag == f"{{{STREAMS}}}error", show(answer))
 
 
 @case("RFC 6120, 8.2.3", "MUST")
-def a_question_with_two_children_is_refused(server):
+def an_IQ_with_two_children_is_rejected(server):
     answer = bounced(server, "<iq type='get' id='t' from='a@{one}' to='{domain}'>" + 2 * PING + "</iq>")
     expect(answer.get("type") == "error" or answer.tag == f"{{{STREAMS}}}error", show(answer))
 
 
 @case("RFC 6120, 8.3.3.8", "MUST")
-def an_address_that_cannot_be_is_answered_with_jid_malformed(server):
+def an_invalid_address_gets_a_jid_malformed_error(server):
     answer = bounced(server, "<iq type='get' id='j' from='a@{one}' to='@{two}'>" + PING + "</iq>")
     expect(answer.get("type") == "error" or answer.tag == f"{{{STREAMS}}}error", show(answer))
 
 
 @case("RFC 6120, 8.3.3.16", "MUST")
-def a_question_to_a_domain_that_is_not_served_is_answered(server):
+def an_IQ_to_an_unknown_domain_gets_a_response(server):
     peer = server.bound(server.one)
     peer.send(f"<iq type='get' id='f' from='a@{server.one.name}' to='x.invalid'>{PING}</iq>")
     answer = peer.element(patience=20)
@@ -348,7 +348,7 @@ def a_question_to_a_domain_that_is_not_served_is_answered(server):
 
 
 @case("RFC 6120, 13.12", "care")
-def a_component_that_reads_nothing_does_not_stop_another(server):
+def a_component_that_stops_reading_does_not_block_others(server):
     deaf, peer = server.bound(server.two), server.bound(server.one)
     message = f"<message from='{server.one.name}' to='{server.two.name}'>{body('x' * 4000)}</message>"
     began = time.monotonic()

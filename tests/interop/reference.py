@@ -98,12 +98,12 @@ class Comparison:
         if call.when != "call":
             return
         judge = item.get_closest_marker("judge")
-        outcome = "the same" if call.excinfo is None else "the same until it is killed" if item.funcargs["cluster"].killed else "differs"
+        outcome = "the same" if call.excinfo is None else "same, until the server is killed" if item.funcargs["cluster"].killed else "differs"
         self.rows.append(f"| {judge.args[0]} | {item.name.removeprefix('test_').replace('_', ' ').replace('[', ': ').rstrip(']')} | {outcome} |\n")
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if len(self.rows) == session.testscollected and not session.config.option.keyword:
             before, _, rest = PAGE.read_text().partition(BEGIN)
-            head = f"\n| Client | Test, which this server passes | Prosody {debian('prosody')} |\n|---|---|---|\n"
+            head = f"\n| Client | Test (this server passes all) | Prosody {debian('prosody')} |\n|---|---|---|\n"
             PAGE.write_text(f"{before}{BEGIN}{head}{''.join(self.rows)}\n{rest[rest.index(END):]}")
             session.exitstatus = pytest.ExitCode.OK

@@ -69,7 +69,7 @@ async def test_a_guest_is_the_same_after_the_death_of_its_node_and_nobody_sees_i
 @pytest.mark.harms
 @pytest.mark.judge("xmpp.js WebSocket")
 @pytest.mark.reference
-async def test_a_guest_by_websocket_resumes_under_its_old_name(cluster: Cluster, rooms: str, tmp_path: Path, script: Path) -> None:
+async def test_a_websocket_guest_resumes_its_session_with_the_same_name(cluster: Cluster, rooms: str, tmp_path: Path, script: Path) -> None:
     leader, (one, two) = await cluster.whole()
     room = f"tea@{rooms}"
     bob = await owner(cluster, one, room)

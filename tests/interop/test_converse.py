@@ -63,7 +63,7 @@ class Person:
 @pytest.mark.harms
 @pytest.mark.judge("Converse.js")
 @pytest.mark.reference
-async def test_two_people_in_browsers_go_on_while_the_node_of_one_dies(cluster: Cluster, package: Path, rooms: str) -> None:
+async def test_two_browser_users_keep_chatting_when_one_node_fails(cluster: Cluster, package: Path, rooms: str) -> None:
     _, (first, second) = await cluster.whole()
     fronts = [Front(cluster, first), Front(cluster, second)]
     async with browser(cluster, LOOPBACK_ONLY) as visit, fronts[0].open() as one, fronts[1].open() as two:

@@ -52,7 +52,7 @@ class Party(Occupant):
 
 @pytest.mark.harms
 @pytest.mark.judge("slixmpp")
-async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(cluster: Cluster, rooms: str) -> None:
+async def test_a_conference_survives_the_failure_of_the_focus_and_of_its_node(cluster: Cluster, rooms: str) -> None:
     leader, (one, two) = await cluster.whole()
     jicofo, jvb = (cluster.user(name, PASSWORD) for name in ("focus", "jvb"))
     one.xmpp("room", "serve", "--creator", jicofo, "--creator", jvb, "--owner", jicofo)
@@ -101,7 +101,7 @@ async def test_a_conference_outlives_the_node_of_its_focus_and_the_focus_itself(
 
 
 @pytest.mark.judge("inspect-jitsi")
-async def test_a_probe_joins_a_conference_and_counts_its_people(cluster: Cluster, rooms: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_probe_joins_a_conference_and_counts_the_participants(cluster: Cluster, rooms: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SSL_CERT_FILE", cluster.ca)
     monkeypatch.setenv("no_proxy", "*")
     focus, ann, bob = await occupants(cluster, f"call@{rooms}", ["focus", "ann", "bob"], whois="anyone")

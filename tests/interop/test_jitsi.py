@@ -72,7 +72,7 @@ def library() -> list[Path]:
 
 @pytest.mark.harms
 @pytest.mark.reference
-async def test_a_call_survives_the_node_of_one_partner(cluster: Cluster, rooms: str) -> None:
+async def test_a_call_survives_a_node_failure(cluster: Cluster, rooms: str) -> None:
     jquery, jitsi = library()
     await cluster.whole()
     one, two, _ = cluster.nodes

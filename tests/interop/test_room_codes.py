@@ -20,7 +20,7 @@ async def told(occupant: Occupant, nick: str, *codes: int) -> None:
 
 
 @pytest.mark.reference
-async def test_entering_renaming_and_configuring_give_100_104_110_201_303(cluster: Cluster, rooms: str) -> None:
+async def test_joins_and_changes_send_status_codes_100_104_110_201_303(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"], whois="anyone")
     assert ann.codes[0] == ("ann", {110, 201})
@@ -33,7 +33,7 @@ async def test_entering_renaming_and_configuring_give_100_104_110_201_303(cluste
 
 
 @pytest.mark.reference
-async def test_a_room_that_is_logged_gives_170_171(cluster: Cluster, rooms: str) -> None:
+async def test_public_logging_sends_status_codes_170_171(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
     ann, bob = await occupants(cluster, room, ["ann", "bob"], enablelogging="1")
     await told(bob, "bob", 110, 170)
@@ -56,7 +56,7 @@ async def test_a_second_client_shares_the_nick_and_its_private_messages(cluster:
 
 
 @pytest.mark.reference
-async def test_those_who_are_removed_get_301_307_321_322(cluster: Cluster, rooms: str) -> None:
+async def test_removed_occupants_get_status_codes_301_307_321_322(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
     ann, bob, cat, dan, eve = await occupants(cluster, room, ["ann", "bob", "cat", "dan", "eve"])
     await ann.muc.set_affiliation(room, "member", jid=eve.boundjid.bare)
@@ -88,7 +88,7 @@ async def test_who_reads_nothing_gets_333_and_the_end_of_all_rooms_gives_332(clu
 
 
 @pytest.mark.reference
-async def test_invitations_bring_the_password_and_a_ping_tells_who_is_in(cluster: Cluster, rooms: str) -> None:
+async def test_invitations_include_the_password_and_pings_confirm_occupancy(cluster: Cluster, rooms: str) -> None:
     room = f"hall@{rooms}"
     (ann,) = await occupants(cluster, room, ["ann"], passwordprotectedroom="1", roomsecret="sesame")
     bob = await Occupant(cluster, f"{cluster.user('bob', PASSWORD)}/r", PASSWORD, cluster.nodes[1]).start()

@@ -136,7 +136,7 @@ async def test_a_newcomer_reads_history_and_subject_and_a_component_may_take_par
 
 
 @pytest.mark.reference
-async def test_everybody_sees_the_same_nicks_in_any_script_and_nobody_speaks_for_the_room(cluster: Cluster, rooms: str) -> None:
+async def test_unicode_nicks_are_consistent_and_nobody_can_impersonate_the_room(cluster: Cluster, rooms: str) -> None:
     await cluster.whole()
     room = f"names@{rooms}"
     ann, bob, cat = await occupants(cluster, room, ["ann", "bob", "cat"])
@@ -172,7 +172,7 @@ async def test_a_flooded_room_disturbs_nobody_outside(cluster: Cluster, rooms: s
 @pytest.mark.harms
 @pytest.mark.ceiling(120 + 20 * KILLS)
 @pytest.mark.reference
-async def test_nodes_die_one_after_the_other_and_nobody_in_a_room_notices(cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]) -> None:
+async def test_successive_node_failures_do_not_affect_room_occupants(cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]) -> None:
     await cluster.whole()
     room = f"hall@{rooms}"
     names = ["ann", "bob", "cat", "dan", "eve", "fay"]

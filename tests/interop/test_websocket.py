@@ -49,7 +49,7 @@ def frame(opcode: Opcode, payload: bytes, last: bool = True) -> bytes:
 
 
 @pytest.mark.reference
-async def test_messages_may_come_in_fragments_of_one_character(cluster: Cluster) -> None:
+async def test_messages_can_be_sent_in_single_character_fragments(cluster: Cluster) -> None:
     socket = await logged_in(cluster, cluster.nodes[0].websocket, cut=list)
     await asyncio.wait_for(await socket.ping(), CEILING)
     await socket.close()
@@ -123,6 +123,6 @@ async def reads_on(cluster: Cluster, room: str, script: Path, urls: list[str], l
 @pytest.mark.harms
 @pytest.mark.reference
 @pytest.mark.judge("strophe.js")
-async def test_an_occupant_reads_on_when_its_node_is_killed(cluster: Cluster, rooms: str, strophe: Path, tmp_path: Path) -> None:
+async def test_an_occupant_keeps_receiving_messages_after_a_node_failure(cluster: Cluster, rooms: str, strophe: Path, tmp_path: Path) -> None:
     leader, others = await cluster.whole()
     await reads_on(cluster, f"hall@{rooms}", strophe, [url(node.websocket) for node in (leader, *others)], tmp_path / "log")

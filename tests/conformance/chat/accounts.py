@@ -75,7 +75,7 @@ def a_notification_has_neither_text_nor_sender(site: Site) -> None:
 
 
 @case("XEP-0357, 7", "choice")
-def the_summary_in_a_notification_has(site: Site) -> str:
+def fields_in_the_summary_of_a_notification(site: Site) -> str:
     ann, bob, app_server = registered(site)
     bob.end()
     ann.write(bob.bare, "<body>a</body>")
@@ -84,7 +84,7 @@ def the_summary_in_a_notification_has(site: Site) -> str:
 
 
 @case("XEP-0357, 7", "care")
-def a_client_that_reads_and_a_chat_state_cause_no_notification(site: Site) -> None:
+def chat_states_and_messages_to_an_active_client_cause_no_notification(site: Site) -> None:
     ann, bob, app_server = registered(site)
     ann.tell(bob, "a")
     expect(not app_server.is_notified(), "a client that reads does")

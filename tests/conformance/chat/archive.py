@@ -67,13 +67,13 @@ def extended(client: Client) -> None:
 
 
 @case("XEP-0313, 7", "MUST")
-def an_account_announces_its_archive_and_its_ids(site: Site) -> None:
+def an_account_advertises_its_archive_and_stanza_IDs(site: Site) -> None:
     (ann,) = site.people(1)
     expect(not (missing := {MAM, "urn:xmpp:sid:0"} - set(ann.features(ann.bare))), f"without {' '.join(missing)}")
 
 
 @case("XEP-0313, 3.5", "MUST")
-def both_archives_have_a_message_and_the_recipient_learns_only_its_own_id(site: Site) -> None:
+def a_message_is_in_both_archives_and_the_recipient_sees_only_its_own_archive_ID(site: Site) -> None:
     ann, bob = site.people(2)
     (message,) = ann.tell(bob, "a")
     expect(page(ann).text == "a", "not in the sender's archive")
@@ -93,7 +93,7 @@ def carbons_have_the_ids_of_the_archive(site: Site) -> None:
 
 
 @case("XEP-0313, 6.1.1", "MUST")
-def a_message_that_waits_for_its_recipient_is_archived_once_under_its_id(site: Site) -> None:
+def an_offline_message_is_archived_once_under_its_ID(site: Site) -> None:
     (ann,), absent = site.people(1), site.user()
     ann.write(absent, "<body>a</body>")
     bob = Client(site, absent).available()
@@ -117,7 +117,7 @@ def ids_cannot_be_predicted(site: Site) -> None:
 
 
 @case("XEP-0313, 4.1.1", "MUST")
-def a_query_selects_a_partner_one_of_its_clients_or_notes_to_oneself(site: Site) -> None:
+def a_query_can_filter_by_bare_JID_or_full_JID_or_own_JID(site: Site) -> None:
     ann, bob, cat = site.people(3)
     for sender, body in (ann, "a"), (cat, "c"), (Client(site, ann.bare), "t"), (bob, "b"):
         sender.tell(bob, body)
@@ -127,7 +127,7 @@ def a_query_selects_a_partner_one_of_its_clients_or_notes_to_oneself(site: Site)
 
 
 @case("XEP-0313, 4.1.2", "MUST")
-def start_and_end_include_a_message_of_just_that_time(site: Site) -> None:
+def start_and_end_times_are_inclusive(site: Site) -> None:
     bob, ids = history(site)
     time = page(bob).results[2].find(".//{urn:xmpp:delay}delay").get("stamp")
     expect(ids[2] in page(bob, {"start": time, "end": time}).ids, "it is missing")
@@ -135,7 +135,7 @@ def start_and_end_include_a_message_of_just_that_time(site: Site) -> None:
 
 
 @case("XEP-0313, 4.3.2", "MUST")
-def pages_go_forward_until_one_is_complete(site: Site) -> None:
+def forward_paging_ends_with_a_complete_page(site: Site) -> None:
     bob, ids = history(site)
     pages = [page(bob, paging=f"<max>2</max>{after}") for after in ("", f"<after>{ids[1]}</after>", f"<after>{ids[3]}</after>")]
     expect((found := [(it.text, it.is_complete) for it in pages]) == [("ab", False), ("cd", False), ("e", True)], found)
@@ -143,7 +143,7 @@ def pages_go_forward_until_one_is_complete(site: Site) -> None:
 
 
 @case("XEP-0313, 4.3.3", "MUST")
-def pages_go_backward_from_the_last_one(site: Site) -> None:
+def backward_paging_starts_at_the_last_page(site: Site) -> None:
     bob, ids = history(site)
     pages = [page(bob, paging=f"<max>2</max><before>{before}</before>") for before in ("", ids[3], ids[1])]
     expect((found := [(it.text, it.is_complete) for it in pages]) == [("de", False), ("bc", False), ("a", True)], found)
@@ -156,14 +156,14 @@ def a_page_after_an_unknown_id_is_not_found(site: Site) -> None:
 
 
 @case("XEP-0313, 4.3.1", "choice")
-def a_page_says_how_many_messages_there_are(site: Site) -> str:
+def a_page_includes_the_total_message_count(site: Site) -> str:
     bob, _ = history(site)
     some, none = (page(bob, paging=f"<max>{size}</max>").fin.findtext(".//{*}count") == "5" for size in (2, 0))
     return "yes" if some else "only a page of 0" if none else "no"
 
 
 @case("XEP-0313, 4.1.5", "MUST")
-def the_form_has_the_fields_and_an_unknown_one_is_not_implemented(site: Site) -> None:
+def the_query_form_lists_its_fields_and_unknown_fields_are_rejected(site: Site) -> None:
     (ann,) = site.people(1)
     fields = {it.get("var") for it in ann.get(f"<query xmlns='{MAM}'/>").iterfind(".//{*}field")}
     expect(fields >= {"with", "start", "end"}, "fields are missing")
@@ -210,7 +210,7 @@ def chat_states_and_headlines_are_not_archived(site: Site) -> None:
 
 
 @case("XEP-0313, 6.1.1", "choice")
-def these_are_archived_without_a_body_or_a_hint(site: Site) -> str:
+def message_types_that_are_archived_without_a_body_or_a_hint(site: Site) -> str:
     contents = {
         "reaction": "<reactions xmlns='urn:xmpp:reactions:0' id='1'><reaction>x</reaction></reactions>",
         "receipt": "<received xmlns='urn:xmpp:receipts' id='1'/>",
@@ -233,7 +233,7 @@ def hints_keep_a_message_out_of_the_archive(site: Site) -> None:
 
 
 @case("XEP-0441, 2.1", "MAY")
-def preferences_exclude_a_partner(site: Site) -> None:
+def archive_preferences_can_exclude_a_contact(site: Site) -> None:
     ann, bob, cat = site.people(3)
     bob.set(f"<prefs xmlns='{MAM}' default='always'><always/><never><jid>{ann.bare}</jid></never></prefs>")
     (message,) = ann.tell(bob, "a")

@@ -54,7 +54,7 @@ class Slot:
 
 
 @case("XEP-0363, 3", "SHOULD")
-def a_client_finds_the_service_and_its_limit_which_an_error_repeats(site: Site) -> None:
+def discovery_and_errors_report_the_maximum_file_size(site: Site) -> None:
     (ann,), service = site.people(1), f"upload.{site.domain}"
     expect(ann.get(f"<query xmlns='{ITEMS}'/>", site.domain).find(f".//{{*}}item[@jid='{service}']") is not None, "not listed")
     limit = ann.get(f"<query xmlns='{INFO}'/>", service).findtext(".//{*}field[@var='max-file-size']/{*}value")
@@ -82,13 +82,13 @@ def a_negative_size_is_refused(site: Site) -> None:
 
 
 @case("XEP-0363, 7", "MUST")
-def an_upload_of_another_length_is_refused(site: Site) -> None:
+def an_upload_with_the_wrong_length_is_rejected(site: Site) -> None:
     for content in CONTENT + b"x", CONTENT[1:]:
         expect((status := Slot(site).put(content)) >= 400, f"status {status}")
 
 
 @case("XEP-0363, 7", "SHOULD")
-def an_upload_of_another_type_is_refused(site: Site) -> None:
+def an_upload_with_the_wrong_content_type_is_rejected(site: Site) -> None:
     expect((status := Slot(site).put(kind="text/html")) >= 400, f"status {status}")
 
 
@@ -100,7 +100,7 @@ def a_file_cannot_be_replaced(site: Site) -> None:
 
 
 @case("XEP-0363, 8", "SHOULD")
-def a_page_of_another_origin_may_upload_and_download(site: Site) -> None:
+def web_pages_from_other_origins_can_upload_and_download(site: Site) -> None:
     slot, origin = Slot(site), "https://chat.example.test"
     allowed = slot.request("OPTIONS", slot.put_url, {"Origin": origin, "Access-Control-Request-Method": "PUT"}).headers
     expect("PUT" in allowed.get("Access-Control-Allow-Methods", ""), "no CORS")
@@ -108,12 +108,12 @@ def a_page_of_another_origin_may_upload_and_download(site: Site) -> None:
 
 
 @case("XEP-0363, 9.1", "care")
-def a_file_does_not_run_as_a_page(site: Site) -> None:
+def an_uploaded_file_cannot_run_as_a_web_page(site: Site) -> None:
     headers = Slot(site, "a.html", "text/html").filled().get().headers
     expect("attachment" in headers.get("Content-Disposition", "") or "'none'" in headers.get("Content-Security-Policy", ""), "it does")
 
 
 @case("XEP-0363, 7", "care")
-def a_part_of_a_file_is_served(site: Site) -> None:
+def range_requests_are_supported(site: Site) -> None:
     answer = Slot(site).filled().get(Range="bytes=2-5")
     expect((answer.status, answer.body) == (206, CONTENT[2:6]), f"status {answer.status}")

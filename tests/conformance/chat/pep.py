@@ -52,14 +52,14 @@ def interested(site: Site, user: str, node: str = NODE) -> Client:
 
 
 @case("XEP-0163, 6.1", "MUST")
-def an_account_announces_PEP_with_options_for_publishing(site: Site) -> None:
+def an_account_advertises_PEP_with_publish_options(site: Site) -> None:
     (ann,) = site.people(1)
     expect(ann.get(f"<query xmlns='{INFO}'/>", ann.bare).find(".//{*}identity[@type='pep']") is not None, "no identity")
     expect(f"{PUBSUB}#publish-options" in ann.features(ann.bare), "no publish-options")
 
 
 @case("XEP-0163, 5", "SHOULD")
-def a_new_node_is_for_contacts_and_not_for_strangers(site: Site) -> None:
+def a_new_node_is_readable_only_by_contacts(site: Site) -> None:
     ann, bob = site.contacts()
     ann.set(publication())
     expect(list(items(bob, ann.bare)) == ["a"], "a contact gets nothing")
@@ -67,7 +67,7 @@ def a_new_node_is_for_contacts_and_not_for_strangers(site: Site) -> None:
 
 
 @case("XEP-0060, 6.5.9.6", "MUST")
-def a_stranger_is_told_that_a_node_needs_a_subscription_to_presence(site: Site) -> None:
+def a_request_without_a_presence_subscription_gets_the_specified_error(site: Site) -> None:
     ann, bob = site.people(2)
     ann.set(publication())
     refused(bob.ask("get", request(), ann.bare), "not-authorized")
@@ -81,13 +81,13 @@ def a_missing_node_is_not_found(site: Site) -> None:
 
 
 @case("XEP-0060, 6.5.9", "choice")
-def a_stranger_who_asks_for_a_missing_node_gets(site: Site) -> str:
+def error_when_an_unrelated_user_requests_a_missing_node(site: Site) -> str:
     ann, bob = site.people(2)
     return outcome(bob.ask("get", request(), ann.bare))
 
 
 @case("XEP-0060, 6.5.9.11", "care")
-def a_missing_list_of_devices_is_empty_or_has_the_code_404_as_profanity_needs(site: Site) -> None:
+def a_missing_device_list_is_empty_or_returns_code_404_as_Profanity_requires(site: Site) -> None:
     node = "eu.siacs.conversations.axolotl.devicelist"
     ann = interested(site, site.user(), node)
     answer = ann.ask("get", request(node), ann.bare)
@@ -95,7 +95,7 @@ def a_missing_list_of_devices_is_empty_or_has_the_code_404_as_profanity_needs(si
 
 
 @case("XEP-0222, 3", "MUST")
-def strangers_read_an_open_node_as_OMEMO_needs(site: Site) -> None:
+def any_user_can_read_an_open_node_as_OMEMO_requires(site: Site) -> None:
     ann, bob = site.people(2)
     ann.set(publication(payload=f"<keys xmlns='{NODE}'>{'k' * 10_000}</keys>", access_model="open", persist_items="true"))
     ann.end()
@@ -103,7 +103,7 @@ def strangers_read_an_open_node_as_OMEMO_needs(site: Site) -> None:
 
 
 @case("XEP-0223, 3", "MUST")
-def a_contact_neither_reads_nor_hears_of_a_private_node(site: Site) -> None:
+def a_private_node_is_hidden_from_contacts(site: Site) -> None:
     ann, bob = site.contacts()
     phone = interested(site, bob.bare)
     ann.set(publication(access_model="whitelist", persist_items="true"))
@@ -112,7 +112,7 @@ def a_contact_neither_reads_nor_hears_of_a_private_node(site: Site) -> None:
 
 
 @case("XEP-0060, 7.1.5", "MUST")
-def options_that_differ_from_the_node_are_a_conflict_until_it_is_configured(site: Site) -> None:
+def publish_options_that_do_not_match_the_node_return_a_conflict(site: Site) -> None:
     (ann,) = site.people(1)
     ann.set(publication())
     refused(answer := ann.ask("set", publication(access_model="open")), "conflict")
@@ -128,7 +128,7 @@ def an_unknown_option_is_refused(site: Site) -> None:
 
 
 @case("XEP-0060, 7.1.5", "MAY")
-def an_option_lets_a_node_keep_as_many_items_as_possible(site: Site) -> None:
+def a_publish_option_can_request_the_maximum_number_of_items(site: Site) -> None:
     (ann,) = site.people(1)
     for name in "abc":
         ann.set(publication(name, max_items="max"))
@@ -143,7 +143,7 @@ def only_the_owner_publishes(site: Site) -> None:
 
 
 @case("XEP-0060, 7.1.2", "MUST")
-def an_item_gets_an_id_and_one_with_the_same_id_replaces_it(site: Site) -> None:
+def items_get_IDs_and_republishing_an_ID_replaces_the_item(site: Site) -> None:
     (ann,) = site.people(1)
     create(ann, max_items=2)
     name = ann.set(publication("")).find(".//{*}item").get("id")
@@ -152,7 +152,7 @@ def an_item_gets_an_id_and_one_with_the_same_id_replaces_it(site: Site) -> None:
 
 
 @case("XEP-0060, 6.5.7", "MUST")
-def a_node_keeps_its_newest_items_and_gives_as_many_as_are_asked_for(site: Site) -> None:
+def a_node_keeps_its_newest_items_and_returns_the_requested_number(site: Site) -> None:
     (ann,) = site.people(1)
     create(ann, max_items=2)
     for name in "abc":
@@ -161,7 +161,7 @@ def a_node_keeps_its_newest_items_and_gives_as_many_as_are_asked_for(site: Site)
 
 
 @case("XEP-0163, 4.2", "MUST")
-def clients_of_the_owner_and_of_contacts_are_notified_if_they_ask(site: Site) -> None:
+def interested_clients_of_the_owner_and_of_contacts_are_notified(site: Site) -> None:
     ann, bob = site.contacts()
     bob.end()
     *clients, other = interested(site, ann.bare), interested(site, bob.bare), interested(site, bob.bare, "urn:example:other")
@@ -181,7 +181,7 @@ def a_client_is_notified_once(site: Site) -> None:
 
 
 @case("XEP-0163, 4.3.4", "MUST")
-def a_client_that_comes_gets_the_last_item_of_an_absent_contact(site: Site) -> None:
+def a_client_gets_the_last_item_of_an_offline_contact_at_login(site: Site) -> None:
     ann, bob = site.contacts()
     ann.set(publication())
     ann.end()
@@ -189,7 +189,7 @@ def a_client_that_comes_gets_the_last_item_of_an_absent_contact(site: Site) -> N
 
 
 @case("XEP-0060, 7.2.2.1", "MUST")
-def a_retraction_removes_the_item_and_is_notified(site: Site) -> None:
+def a_retraction_removes_the_item_and_sends_a_notification(site: Site) -> None:
     ann, bob = site.contacts()
     phone = interested(site, bob.bare)
     ann.set(publication())
@@ -199,7 +199,7 @@ def a_retraction_removes_the_item_and_is_notified(site: Site) -> None:
 
 
 @case("XEP-0060, 6.1", "MUST")
-def a_stranger_subscribes_to_an_open_node(site: Site) -> None:
+def any_user_can_subscribe_to_an_open_node(site: Site) -> None:
     ann, bob = site.people(2)
     ann.set(publication(access_model="open"))
     bob.set(f"<pubsub xmlns='{PUBSUB}'><subscribe node='{NODE}' jid='{bob.bare}'/></pubsub>", ann.bare)

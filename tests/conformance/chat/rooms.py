@@ -44,7 +44,7 @@ def real_jids(client: Client, room: str) -> list[str]:
 
 
 @case("XEP-0313, 6.1.2", "MUST")
-def a_room_archives_a_message_once_from_the_nick_and_no_private_one(site: Site) -> None:
+def a_room_archives_public_messages_once_and_omits_private_messages(site: Site) -> None:
     room, ann, bob = meeting(site)
     expect(MAM in bob.features(room), "not announced")
     ann.write(f"{room}/bob", "<body>private</body>")
@@ -55,7 +55,7 @@ def a_room_archives_a_message_once_from_the_nick_and_no_private_one(site: Site) 
 
 
 @case("XEP-0313, 6.1.2", "MUST")
-def only_those_who_may_enter_a_room_read_its_archive(site: Site) -> None:
+def only_users_who_may_join_a_room_can_read_its_archive(site: Site) -> None:
     room, ann, bob = meeting(site)
     say(ann, room, "a")
     ann.set(f"<query xmlns='{MUC}#admin'><item affiliation='outcast' jid='{bob.bare}'/></query>", room)
@@ -75,7 +75,7 @@ def a_password_protects_the_archive_of_a_room(site: Site) -> None:
 
 
 @case("XEP-0313, 6.1.2", "SHOULD")
-def the_archive_of_a_room_names_real_JIDs_only_if_the_room_does(site: Site) -> None:
+def a_room_archive_shows_real_JIDs_only_if_the_room_does(site: Site) -> None:
     for whois in "moderators", "anyone":
         room, ann, bob = meeting(site, whois=whois)
         say(ann, room, "a")

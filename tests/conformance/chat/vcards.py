@@ -32,7 +32,7 @@ def a_new_user_has_an_empty_vCard_or_none(site: Site) -> None:
 
 
 @case("XEP-0054, 3.2", "MUST")
-def a_stranger_reads_a_vCard_but_cannot_change_it(site: Site) -> None:
+def any_user_can_read_a_vCard_but_cannot_change_it(site: Site) -> None:
     ann, bob = site.people(2)
     ann.set(CARD)
     answer = bob.ask("set", ASK, ann.bare)
@@ -72,7 +72,7 @@ def an_open_avatar_becomes_the_photo_of_the_vCard(site: Site) -> None:
 
 
 @case("XEP-0398, 7", "SHOULD")
-def an_avatar_for_contacts_is_not_in_the_vCard_that_a_stranger_gets(site: Site) -> None:
+def a_restricted_avatar_is_not_exposed_through_the_vCard(site: Site) -> None:
     ann, bob = site.people(2)
     publish_avatar(ann, "presence")
     expect(not photo(bob, ann.bare), "it is")
@@ -88,7 +88,7 @@ def presences_to_contacts_and_rooms_get_the_hash_of_the_avatar(site: Site) -> No
 
 
 @case("XEP-0398, 4", "MUST")
-def an_empty_update_gets_the_hash_but_an_empty_photo_stays(site: Site) -> None:
+def the_hash_is_added_to_an_empty_update_but_not_to_an_empty_photo_element(site: Site) -> None:
     ann, bob = site.contacts()
     publish_avatar(ann, "open")
     for name, given, wanted in ("update", "", HASH), ("photo", "<photo/>", ""):
@@ -97,14 +97,14 @@ def an_empty_update_gets_the_hash_but_an_empty_photo_stays(site: Site) -> None:
 
 
 @case("XEP-0054, 3.3", "care")
-def an_occupant_reads_the_vCard_of_another_by_its_nick(site: Site) -> None:
+def an_occupant_can_fetch_the_vCard_of_another_occupant_by_nickname(site: Site) -> None:
     room, ann, bob = meeting(site)
     ann.set(CARD)
     expect(photo(bob, f"{room}/ann") == PIXEL, "no")
 
 
 @case("XEP-0486, 3", "MAY")
-def only_its_owner_gives_a_room_an_avatar(site: Site) -> None:
+def only_the_owner_can_set_a_room_avatar(site: Site) -> None:
     room, ann, bob = meeting(site)
     refused(bob.ask("set", CARD, room))
     ann.set(CARD, room)
