@@ -3,6 +3,7 @@
 mod halted;
 mod health;
 mod pages;
+mod starting;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
+use self::starting::Starting;
 use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::node::Node;
@@ -48,8 +50,9 @@ pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Res
             return Ok(());
         }
     }
-    let mut seeded = true;
-    while let Some(removed) = live(Arc::clone(&settings), seeded, &shutdown).await? {
+    let (mut seeded, mut starting) = (true, Starting::begin(&settings));
+    while let Some(removed) = live(Arc::clone(&settings), seeded, starting, &shutdown).await? {
+        starting = Starting::begin(&settings);
         seeded = removed != Removed::Running;
         removed.conclude(seeded, &settings).await?;
     }
@@ -60,9 +63,11 @@ pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Res
 async fn live(
     settings: Arc<Settings>,
     seeded: bool,
+    starting: Option<Starting>,
     shutdown: &CancellationToken,
 ) -> anyhow::Result<Option<Removed>> {
     let node = Node::open(settings, seeded).await?;
+    drop(starting);
     #[cfg(test)]
     crate::simulation::opened(&node);
     let tasks = TaskTracker::new();

@@ -15,6 +15,7 @@ mod quorum;
 pub mod reason;
 mod refusals;
 mod size;
+mod snapshot;
 mod store;
 mod store_faults;
 mod timing;
@@ -42,6 +43,7 @@ pub use self::refusals::{
     ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
 };
 pub use self::size::SizeStatus;
+pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
@@ -197,6 +199,9 @@ pub struct NodeStatus {
     /// The expected number of users, and the limits that follow from it. Omitted below level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<SizeStatus>,
+    /// The snapshot that this node is receiving or installing, for example while it joins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incoming_snapshot: Option<IncomingSnapshot>,
 }
 
 /// The XMPP domain and listener addresses of a node. Disabled listeners are omitted.

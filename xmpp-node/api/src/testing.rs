@@ -96,5 +96,6 @@ pub fn sample(number: u64) -> NodeStatus {
         overridden: Vec::new(),
         capacities: Vec::new(),
         size: None,
+        incoming_snapshot: None,
     }
 }

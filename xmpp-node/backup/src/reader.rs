@@ -129,6 +129,8 @@ pub struct Replay {
     pool: Option<Pool>,
     /// The checksum of the last file.
     last: Option<String>,
+    /// When the last [`EMPTY_FRAME`] was written. It spans files, since many small ones take long to decrypt with a passphrase.
+    pub(crate) written: Option<Instant>,
 }
 
 impl Replay {
@@ -140,17 +142,17 @@ impl Replay {
         self.follow(&file)?;
         let mut copy = || {
             file.copy_rows(out)?;
-            let mut written = Instant::now();
             loop {
+                let written = *self.written.get_or_insert_with(Instant::now);
+                if file.contents.store.is_some() && written.elapsed() >= KEEPALIVE {
+                    out.write_all(&EMPTY_FRAME)?;
+                    out.flush()?;
+                    self.written = None;
+                }
                 match Entry::read(&mut file.content)? {
                     Entry::New(chunk) => self.keep(chunk)?,
                     Entry::Known(_) => {}
                     Entry::End(_) => return file.check(),
-                }
-                if file.contents.store.is_some() && written.elapsed() >= KEEPALIVE {
-                    out.write_all(&EMPTY_FRAME)?;
-                    out.flush()?;
-                    written = Instant::now();
                 }
             }
         };

@@ -6,21 +6,53 @@
 
 use std::time::Duration;
 
+use bytesize::ByteSize;
 use tokio::time::{Instant, sleep};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response, call};
-use xmpp_node_api::status::{NodeRole, NodeStatus};
-use xmpp_node_client::admin::{AdminClient, ClientError, REQUEST_TIMEOUT};
-use xmpp_node_client::progress::{say, told};
+use xmpp_node_api::status::{IncomingSnapshot, NodeRole, NodeStatus};
+use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
+use xmpp_node_client::progress::{say, step, told};
 
 use super::home::Home;
 use super::home::bridge_file::{self, BridgeFile};
 use super::home::cluster_file::ClusterFile;
 use super::{Answer, Failure, Output, enable};
 
-/// How long an admitted node may make no visible progress. The transfer of a snapshot shows none.
+/// How long an admitted node may neither apply an entry nor receive a piece of a snapshot.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// Installing a snapshot shows no progress, so it gets another second for so many bytes.
+const INSTALLED_PER_SECOND: u64 = 1 << 20;
 const POLL_PERIOD: Duration = Duration::from_millis(500);
+
+/// What changes while a node catches up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Progress {
+    applied: u64,
+    snapshot: Option<IncomingSnapshot>,
+}
+
+impl Progress {
+    /// How long it may stay the same.
+    fn timeout(self) -> Duration {
+        let installing = self
+            .snapshot
+            .filter(|it| it.received_bytes == it.total_bytes);
+        let bytes = installing.map_or(0, |it| it.total_bytes);
+        STALL_TIMEOUT + Duration::from_secs(bytes / INSTALLED_PER_SECOND)
+    }
+
+    /// A line that changes with each tenth of a snapshot.
+    fn line(self) -> Option<String> {
+        let snapshot = self.snapshot?;
+        let tenths = snapshot
+            .received_bytes
+            .saturating_mul(10)
+            .checked_div(snapshot.total_bytes)?;
+        let size = ByteSize(snapshot.total_bytes);
+        Some(format!("receiving a snapshot of {size}: {} %", tenths * 10))
+    }
+}
 
 /// Joins with the bridges in the node's directory.
 pub(super) async fn join(
@@ -85,32 +117,67 @@ pub(super) async fn until_voter(
     if was_admitted && matches!(&error, ClientError::Refused(it) if it.code != ErrorCode::Timeout) {
         return Err(error.into());
     }
+    let status = async || client.status().await;
+    match catch_up(status, began).await? {
+        true => Ok(Response::Done {}),
+        false => Err(error.into()),
+    }
+}
+
+/// Waits until the node votes. Returns false if it has stopped, was not admitted, or was never reached by the leader.
+async fn catch_up(
+    status: impl AsyncFn() -> Result<NodeStatus, ClientError>,
+    began: Instant,
+) -> Result<bool, Failure> {
     let (mut progress, mut since) = (None, began);
-    while let Ok(status) = client.status().await {
-        if matches!(
-            status.role,
-            NodeRole::Leader | NodeRole::Follower | NodeRole::Candidate
-        ) {
-            return Ok(Response::Done {});
-        }
-        let is_unreached = status.term == 0 && began.elapsed() >= REQUEST_TIMEOUT;
-        if status.cluster_id.is_none() || is_unreached {
-            break;
-        }
-        if progress.replace(status.applied) != Some(status.applied) {
+    loop {
+        let now = match (status().await, progress) {
+            (Ok(status), _) => {
+                if matches!(
+                    status.role,
+                    NodeRole::Leader | NodeRole::Follower | NodeRole::Candidate
+                ) {
+                    return Ok(true);
+                }
+                let is_unreached = status.term == 0 && began.elapsed() >= REQUEST_TIMEOUT;
+                if status.cluster_id.is_none() || is_unreached {
+                    return Ok(false);
+                }
+                Progress {
+                    applied: status.applied,
+                    snapshot: status.incoming_snapshot,
+                }
+            }
+            // A node that was catching up may be busy with a large snapshot.
+            (
+                Err(ClientError::Unreachable {
+                    obstacle: Obstacle::Unresponsive,
+                    ..
+                }),
+                Some(last),
+            ) => last,
+            (Err(_), _) => return Ok(false),
+        };
+        let before = progress.replace(now);
+        if before != Some(now) {
             since = Instant::now();
-        } else if since.elapsed() >= STALL_TIMEOUT {
+            if let Some(line) = now
+                .line()
+                .filter(|it| before.and_then(Progress::line).as_ref() != Some(it))
+            {
+                step(line);
+            }
+        } else if since.elapsed() >= now.timeout() {
             return Err(Failure::refused(
                 format!(
                     "this node was admitted to the cluster, but has made no progress for {} minutes",
-                    STALL_TIMEOUT.as_secs() / 60
+                    now.timeout().as_secs() / 60
                 ),
                 "the node keeps trying; to find the cause, check its log, or run `xmpp cluster status -o wide` on a member",
             ));
         }
         sleep(POLL_PERIOD).await;
     }
-    Err(error.into())
 }
 
 /// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users, persistent rooms or
@@ -148,4 +215,49 @@ async fn give_up(
     kept.save(home)?;
     enable::stop(home).await?;
     home.set_state_aside()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Joins with a snapshot of 1 GiB that arrives at 1 MiB in 5 s until `stalls`. Returns the result, and the time in minutes.
+    async fn joined(stalls: u64) -> (Result<bool, Failure>, u64) {
+        let began = Instant::now();
+        let status = async || {
+            let second = began.elapsed().as_secs().min(stalls * 60);
+            let mut status = xmpp_node_api::testing::sample(2);
+            (status.cluster_id, status.term) = (Some("c1".to_owned()), 1);
+            status.role = if second < 100 * 60 {
+                NodeRole::Learner
+            } else {
+                NodeRole::Follower
+            };
+            status.incoming_snapshot = Some(IncomingSnapshot {
+                received_bytes: (second / 5).min(1024) << 20,
+                total_bytes: 1 << 30,
+            });
+            match second / 60 {
+                90 => Err(ClientError::Unreachable {
+                    at: String::new(),
+                    reason: String::new(),
+                    obstacle: Obstacle::Unresponsive,
+                }),
+                _ => Ok(status),
+            }
+        };
+        (
+            catch_up(status, began).await,
+            began.elapsed().as_secs() / 60,
+        )
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_join_continues_and_a_stalled_one_ends() {
+        assert!(matches!(joined(999).await, (Ok(true), 100)));
+        let (result, minutes) = joined(30).await;
+        let message = result.err().map(|it| it.as_error().message);
+        assert!(message.is_some_and(|it| it.ends_with("no progress for 10 minutes")));
+        assert_eq!(minutes, 40);
+    }
 }

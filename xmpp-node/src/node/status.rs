@@ -276,6 +276,7 @@ impl Node {
             erasures: self.erasure_status(),
             overridden: self.overridden_keys(),
             size: self.size_status(),
+            incoming_snapshot: self.consensus.incoming_snapshot(),
         }
     }
 

@@ -144,6 +144,18 @@ fn a_chain_stores_only_the_changes_and_yields_all_rows_and_the_last_state() -> i
 }
 
 #[test]
+fn the_node_gets_an_empty_frame_if_small_files_have_taken_long() -> io::Result<()> {
+    let keys = keys();
+    let file = write(&keys, 6, Some(&[]), &rest(&[], b"state"))?;
+    let file = Locked::read(Box::new(Cursor::new(file)))?.open(&keys.1)?;
+    let (mut replay, mut out) = (Replay::default(), Vec::new());
+    replay.written = std::time::Instant::now().checked_sub(std::time::Duration::from_secs(6));
+    replay.rows(file, &mut out)?;
+    assert_eq!(out, [3, 0, 0, 0, 0, 0, 0]);
+    Ok(())
+}
+
+#[test]
 fn every_changed_or_missing_byte_is_noticed_without_a_key() -> io::Result<()> {
     let file = write(&keys(), 6, Some(&[]), &rest(&[b"a"], b"state"))?;
     known(&[&file])?;

@@ -124,6 +124,14 @@ impl RestoreCommand {
             Some(_) => StoreBackend::Postgresql,
             None => StoreBackend::Sqlite,
         });
+        let was_in_server = contents
+            .store
+            .is_some_and(|it| it.backend == StoreBackend::Postgresql);
+        if was_in_server && database.is_none() {
+            step(
+                "Note: the store was in PostgreSQL, and is restored into SQLite on this node; to restore it into PostgreSQL, use --postgresql-url-file",
+            );
+        }
         let used = database.as_ref().filter(|_| into.is_some());
         let lines = first_lines(used, &ready.newest.line, self.new_ca)
             .map_err(|error| Failure::Local(error.to_string()))?;

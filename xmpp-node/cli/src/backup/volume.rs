@@ -24,8 +24,12 @@ pub(super) async fn report(
         return;
     };
     if volume.used > volume.limit {
+        let other = match full_every_days {
+            Some(_) => "",
+            None => "; with --incremental, most backups are much smaller",
+        };
         say(format_args!(
-            "Warning: {} is too small: {}\nFix: enlarge its volume, or lower --keep\n",
+            "Warning: {} is too small: {}\nFix: enlarge its volume, or lower --keep{other}\n",
             folder.display(),
             capacity_text(&volume)
         ));

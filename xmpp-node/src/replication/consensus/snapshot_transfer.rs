@@ -11,16 +11,19 @@ use bytes::Bytes;
 use openraft::raft::SnapshotResponse;
 use openraft::type_config::alias::SnapshotOf;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use tracing::warn;
+use xmpp_node_api::status::IncomingSnapshot;
 
-use super::StateMachine;
 use super::log::LogReader;
 use super::rpc::{self, Unreadable};
 use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
 use super::state_machine::run_blocking;
 use super::types::{Raft, SnapshotMeta, TypeConfig, Vote};
 use super::wire_types::{Wire as _, WireType};
+use super::{Consensus, StateMachine};
 use crate::replication::peer::{Link, LinkError};
+use crate::runtime::lock;
 
 /// Bytes of one piece.
 pub(super) const PIECE_BYTES: usize = 512 * 1024;
@@ -108,6 +111,18 @@ pub(super) struct Receiver {
     store: Arc<SnapshotStore>,
     log: LogReader,
     partial: Arc<Mutex<Option<Partial>>>,
+    /// The progress, and when the last piece arrived. It has its own lock, since that of `partial` is held during writes.
+    progress: Mutex<Option<(IncomingSnapshot, Instant)>>,
+}
+
+impl Consensus {
+    /// The snapshot that this node is receiving or installing.
+    #[must_use]
+    pub fn incoming_snapshot(&self) -> Option<IncomingSnapshot> {
+        let (progress, at) = (*lock(&self.receiver.progress))?;
+        // After its timeout, the sender has abandoned the transfer.
+        (at.elapsed() < timeout(progress.received_bytes, progress.total_bytes)).then_some(progress)
+    }
 }
 
 #[derive(Debug)]
@@ -124,6 +139,7 @@ impl Receiver {
             store,
             log,
             partial: Arc::default(),
+            progress: Mutex::default(),
         }
     }
 
@@ -141,9 +157,20 @@ impl Receiver {
             let _writing = store.receiving.begin();
             collect(&store, &mut partial, from, &body)
         });
+        let note = |received_bytes, total_bytes| {
+            let progress = IncomingSnapshot {
+                received_bytes,
+                total_bytes,
+            };
+            *lock(&self.progress) = Some((progress, Instant::now()));
+        };
         let taken = match collected.await {
-            Ok(Collected::More) => Taken::More,
+            Ok(Collected::More { received, total }) => {
+                note(received, total);
+                return rpc::encode(&Taken::More);
+            }
             Ok(Collected::Whole(vote, snapshot)) => {
+                note(snapshot.snapshot.len(), snapshot.snapshot.len());
                 let installed = raft.install_full_snapshot(vote, snapshot).await;
                 // If the log has these entries already, openraft skips the snapshot. Its answer confirms them, but they
                 // may still be on their way to the disk.
@@ -158,12 +185,16 @@ impl Receiver {
                 Taken::Refused
             }
         };
+        *lock(&self.progress) = None;
         rpc::encode(&taken)
     }
 }
 
 enum Collected {
-    More,
+    More {
+        received: u64,
+        total: u64,
+    },
     Whole(Vote, SnapshotOf<TypeConfig, SnapshotData>),
     /// It cannot be decoded, is too large, or is not the next piece.
     Misfit,
@@ -202,8 +233,9 @@ fn collect(
     };
     now.data.push(piece)?;
     if now.data.len() < head.total {
+        let (received, total) = (now.data.len(), head.total);
         *partial = Some(now);
-        return Ok(Collected::More);
+        return Ok(Collected::More { received, total });
     }
     let snapshot = SnapshotOf::<TypeConfig, _> {
         meta,
