@@ -2940,7 +2940,7 @@ spec:
                       type: boolean
                     wildcard:
                       description: |-
-                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches one inner DNS label. Each
+                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly one DNS label. Each
                         tenant has separate rooms.
                       maxLength: 253
                       nullable: true

@@ -306,7 +306,7 @@ pub struct SecretKeyRef {
     pub key: Option<String>,
 }
 
-/// When the kubelet pulls an image.
+/// Image pull policy of the member pods.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PullPolicy {
     /// Pull the image each time a pod starts.

@@ -134,7 +134,7 @@ async fn ready(State(metrics): State<Metrics>) -> impl IntoResponse {
         true => (StatusCode::OK, "ok\n"),
         false => (
             StatusCode::SERVICE_UNAVAILABLE,
-            "the API server was not reached yet\n",
+            "the API server has not been reached yet\n",
         ),
     }
 }

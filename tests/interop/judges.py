@@ -45,50 +45,50 @@ def debian(package):
 
 #: Software: version, language, what it is and does here.
 JUDGES = {
-    "Smack": (lambda: maven("smack-integration-test"), "Java", "its own integration tests, also of archive, upload, PEP and OMEMO, at three nodes"),
-    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: traffic, stanza errors, kills, resumption, an upload"),
-    "slixmpp with a certificate": (lambda: python("slixmpp"), "Python", "a client that authenticates by EXTERNAL"),
-    "aioxmpp": (lambda: python("aioxmpp"), "Python", "clients: messages, contacts, a kill; its own tests, also of rooms, PEP, avatars and upload"),
-    "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "a client whose node is killed under it"),
-    "xmpp.js WebSocket": (lambda: npm("@xmpp/client"), "JavaScript", "a client by WebSocket whose node is killed under it"),
-    "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "a component behind the sidecar, its node killed"),
-    "tokio-xmpp": (lambda: crate("tokio-xmpp"), "Rust", "a client with SCRAM-SHA-256-PLUS whose node is killed under it"),
-    "libstrophe": (lambda: debian("libstrophe0"), "C", "a client whose node is killed under it"),
-    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "a client that sends its password itself (PLAIN), and uploads a file"),
-    "biboumi": (lambda: debian("biboumi"), "C++", "an IRC gateway, unmodified, behind the sidecar; leader and nodes killed"),
-    "slidge": (slidge, "Python", "gateways to other networks, unmodified, behind the sidecar: registration, chats; leader and nodes killed"),
-    "openapi-spec-validator": (lambda: python("openapi-spec-validator"), "Python", "the OpenAPI file; jsonschema checks real answers against it"),
-    "testssl.sh": (lambda: debian("testssl.sh"), "", "what TLS of the client ports is worth"),
-    "sslscan": (lambda: debian("sslscan"), "", "versions and ciphers of TLS"),
-    "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "SRV records of clients, and a connection to each node both ways"),
-    "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two people in a chat room; the node of one is killed"),
+    "Smack": (lambda: maven("smack-integration-test"), "Java", "Smack's integration tests on three nodes, including archives, uploads, PEP and OMEMO"),
+    "slixmpp": (lambda: python("slixmpp"), "Python", "components and clients: messaging, stanza errors, failover, session resumption and file upload"),
+    "slixmpp with a certificate": (lambda: python("slixmpp"), "Python", "client login with SASL EXTERNAL"),
+    "aioxmpp": (lambda: python("aioxmpp"), "Python", "messaging, rosters and failover; aioxmpp's own tests, including rooms, PEP, avatars and uploads"),
+    "xmpp.js client": (lambda: npm("@xmpp/client"), "JavaScript", "client failover"),
+    "xmpp.js WebSocket": (lambda: npm("@xmpp/client"), "JavaScript", "client failover over WebSocket"),
+    "xmpp.js component": (lambda: npm("@xmpp/component"), "JavaScript", "component failover through the sidecar"),
+    "tokio-xmpp": (lambda: crate("tokio-xmpp"), "Rust", "login with SCRAM-SHA-256-PLUS, and client failover"),
+    "libstrophe": (lambda: debian("libstrophe0"), "C", "client failover"),
+    "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "login with SASL PLAIN, and file upload"),
+    "biboumi": (lambda: debian("biboumi"), "C++", "an unmodified IRC gateway behind the sidecar, including failover and leader changes"),
+    "slidge": (slidge, "Python", "unmodified gateways behind the sidecar: registration, chats, failover and leader changes"),
+    "openapi-spec-validator": (lambda: python("openapi-spec-validator"), "Python", "validity of the OpenAPI file; jsonschema validates real responses against it"),
+    "testssl.sh": (lambda: debian("testssl.sh"), "", "TLS security of the client ports"),
+    "sslscan": (lambda: debian("sslscan"), "", "TLS versions and ciphers"),
+    "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "client SRV records, and STARTTLS and direct TLS connections to each node"),
+    "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two users in a chat room, with failover for one of them"),
     "Converse.js and slixmpp-omemo": (
-        lambda: python("slixmpp-omemo"), "", "OMEMO and pictures between strangers; the leader is killed; history on a second device"
+        lambda: python("slixmpp-omemo"), "", "OMEMO messages and images between users who are not contacts, a leader failure, and history on a second device"
     ),
-    "lib-jitsi-meet": (jitsi, "JavaScript", "a call of two browsers; lobby, moderation, breakout rooms, statistics; nodes are killed"),
+    "lib-jitsi-meet": (jitsi, "JavaScript", "a call between two browsers, lobby, moderation, breakout rooms, statistics and failover"),
     "lib-jitsi-meet of 2022": (
-        lambda: jitsi("test_jitsi_library.py"), "JavaScript", "lobby, moderation, breakout rooms and statistics; the leader is killed"
+        lambda: jitsi("test_jitsi_library.py"), "JavaScript", "lobby, moderation, breakout rooms, statistics and a leader failure"
     ),
-    "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "an occupant by WebSocket whose node is killed under it"),
-    "strophe.js and Converse.js by BOSH": (lambda: "", "JavaScript", "in a room, behind a proxy that rotates; each node is killed in turn"),
-    "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joins a conference as a guest, and counts its people"),
-    "websockets": (lambda: python("websockets"), "Python", "fragments, bad frames, floods of pings, silence"),
-    "OpenLDAP": (lambda: debian("slapd"), "C", "checks passwords and has groups; it is killed and frozen while users log in"),
-    "oidc-provider": (lambda: npm("oidc-provider", "oidc"), "JavaScript", "issues tokens of OpenID Connect; its keys rotate, and it is killed"),
-    "HAProxy": (lambda: debian("haproxy"), "C", "moves clients that never ping away from a node that is silent; PROXY protocol 1 and 2"),
-    "nginx": (lambda: debian("nginx"), "C", "reports the addresses of browsers, with and without TLS to the node"),
-    "Chromium": (lambda: debian("chromium"), "C++", "the web pages: login, live status, form, log; also at the width of a phone"),
-    "axe-core": (lambda: "", "JavaScript", "whether everybody can use the web pages (WCAG 2.2 AA)"),
-    "streams by hand": (lambda: "", "", "what a well-behaved library does not send: bad XML, bad handshakes, floods, silence"),
+    "strophe.js": (lambda: npm("strophe.js", "strophejs"), "JavaScript", "failover of a room occupant over WebSocket"),
+    "strophe.js and Converse.js by BOSH": (lambda: "", "JavaScript", "a chat room behind a round-robin proxy, while each node is killed in turn"),
+    "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joining a conference as a guest and counting its participants"),
+    "websockets": (lambda: python("websockets"), "Python", "fragmented messages, invalid frames, ping floods and idle connections"),
+    "OpenLDAP": (lambda: debian("slapd"), "C", "password verification and groups, including LDAP crashes and hangs during logins"),
+    "oidc-provider": (lambda: npm("oidc-provider", "oidc"), "JavaScript", "OpenID Connect tokens, key rotation and a provider outage"),
+    "HAProxy": (lambda: debian("haproxy"), "C", "failover from an unresponsive node for clients that send no pings; PROXY protocol versions 1 and 2"),
+    "nginx": (lambda: debian("nginx"), "C", "forwarding of client addresses, with and without TLS to the node"),
+    "Chromium": (lambda: debian("chromium"), "C++", "the web pages (login, live status, forms and logs) at desktop and phone widths"),
+    "axe-core": (lambda: "", "JavaScript", "accessibility of the web pages (WCAG 2.2 AA)"),
+    "raw streams": (lambda: "", "", "input that client libraries do not produce: malformed XML, invalid handshakes, floods and idle connections"),
 }
 
 HEAD = """# Third-party software
 
-Written by `make interop`, which tests this software against three nodes; each test passed in the run that wrote the page.
-The expected failures of Smack's tests and their reasons are listed in
+`make interop` tests this software against a three-node cluster, and generates this page only if all tests pass.
+In a failover test, the node that the program is connected to is killed. Expected failures of Smack's own tests are explained in
 [tests/interop/smack/expected.txt](../../tests/interop/smack/expected.txt).
 
-| Software | Version | Language | What it does here | Tests |
+| Software | Version | Language | What is tested | Tests |
 |---|---|---|---|---|
 """
 
@@ -102,7 +102,7 @@ class Table:
     def pytest_collection_finish(self, session):
         for item in session.items:
             marker = item.get_closest_marker("judge")
-            name = marker.args[0] if marker else "streams by hand"
+            name = marker.args[0] if marker else "raw streams"
             assert name in JUDGES, f"{item.nodeid}: no such judge: {name}"
             item.user_properties.append(("judge", name))
 

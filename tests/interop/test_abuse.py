@@ -208,5 +208,5 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
             "find_messages", "delete_message", "show_file", "delete_file", "destroy_created_rooms", "delete_offline_messages",
             "lock_out_user",
         }
-        assert f'a user changed their password client="{creator}/' in log
+        assert f'a user has changed its password client="{creator}/' in log
         assert not any(it in log for it in ("insult", "s3cr3t", "own choice", url.split("/")[-2]))

@@ -74,4 +74,4 @@ async def test_aioxmpps_own_tests_find_what_is_expected(harness, suite, tmp_path
     for prefix, count in OFFERED.items():
         assert sum(name.startswith(prefix) for name in found["passed"]) == count, f"{prefix} is of what is offered"
     counts = {verdict: len(names) for verdict, names in found.items()}
-    record_property("note", "%(passed)d of its own tests pass, %(left out)d are of what is not offered" % counts)
+    record_property("note", "%(passed)d of its own tests pass; %(left out)d cover unsupported features and are skipped" % counts)

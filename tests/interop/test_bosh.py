@@ -15,7 +15,7 @@ from test_anonymous import token
 from test_converse import PASSWORD, SITE, Person
 from web import LOOPBACK_ONLY, browser
 
-pytestmark = pytest.mark.judge("streams by hand")
+pytestmark = pytest.mark.judge("raw streams")
 BOTS = Path(__file__).parent / "bots"
 
 

@@ -109,7 +109,7 @@ async def test_an_option_changes_only_what_it_names(harness: Harness) -> None:
             assert call(node, "list_rooms") == rooms
         for line in ("erasure cancel --all", "room serve chat.a.test"):
             call(node, "schedule_erasure", targets=[{"room_service": {"domain": "chat.a.test"}}], grace_seconds=DAY)
-            assert xmpp(node, "room service list").startswith("chat.a.test is out of service")
+            assert xmpp(node, "room service list").startswith("chat.a.test is disabled")
             advice = xmpp(node, "chat enable")
             assert "xmpp erasure cancel" in advice and "xmpp room serve" not in advice
             xmpp(node, line)

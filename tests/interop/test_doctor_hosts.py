@@ -52,7 +52,7 @@ def test_a_clock_that_is_off_is_found_from_every_host(hosts, seconds):
     try:
         for host in (leader, other):
             finding = doctor(hosts, host, "--trust", hosts.authority.certificate).one("clock_skew", f"node {wrong.name}")
-            assert f"on {wrong.name}: timedatectl set-ntp true" in finding["fix"]
+            assert f"run `timedatectl set-ntp true` on {wrong.name}" in finding["fix"]
         # There it may be the only clock to be read: then certificates tell.
         report = doctor(hosts, wrong, "--trust", hosts.authority.certificate)
         assert report.has("clock_skew") and not report.has("certificate_not_yet_valid"), report.findings
@@ -70,7 +70,7 @@ def test_the_clock_of_who_asks_may_be_the_one_that_is_off(hosts):
     hosts.others.machine(clock=7200)
     try:
         finding = doctor(hosts, hosts.others, *shown, *members).only("clock_skew", "this machine")
-        assert "on this machine: timedatectl set-ntp true" in finding["fix"]
+        assert "run `timedatectl set-ntp true` on this machine" in finding["fix"]
     finally:
         hosts.others.machine()
     assert doctor(hosts, hosts.others, *shown, *members).findings == []

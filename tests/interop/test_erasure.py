@@ -49,7 +49,7 @@ async def test_everything_that_was_scheduled_comes_back_or_is_erased_at_its_dead
         chat = call(node, "show_chat")
         assert (chat["archive_days"], chat["upload"]["days"], call(node, "list_rooms")["rooms"]) == (1, 1, [])
         assert all(it in xmpp(node, "erasure list") for it in (f"user/bob@{other}", f"room-service/{rooms}", "archive/1", "files/1"))
-        assert "erasure is pending" in xmpp(node, f"user add cat@{other}", given=PASSWORD, code=1)
+        assert "scheduled for erasure" in xmpp(node, f"user add cat@{other}", given=PASSWORD, code=1)
 
         set_clock(harness, 4 * DAY)
         call(node, "set_chat", **chat | {"push": False})

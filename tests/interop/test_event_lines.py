@@ -49,9 +49,9 @@ async def test_a_node_tells_who_leads_and_who_is_there(cluster):
     for node, told in zip(followers, logs):
         status = node.status()
         here = status["leader"]["name"] == node.name
-        await told.tells(("this node" if here else status["leader"]["name"]) + f" is the leader in term {status['term']}")
+        await told.tells(("this node" if here else status["leader"]["name"]) + f" leads in term {status['term']}")
         await told.tells(f"{leader.name} is reachable")
-        assert told.count(f"is the leader in term {status['term']}") == 1, told.lines()
+        assert told.count(f"leads in term {status['term']}") == 1, told.lines()
         assert told.count("quorum lost") == 0
     # The node that came back tells whom it knew.
     await log_of_start(cluster, leader)
@@ -60,7 +60,7 @@ async def test_a_node_tells_who_leads_and_who_is_there(cluster):
 async def log_of_start(cluster, node):
     told = Log(node.log)
     told.start = 0
-    await told.tells("this node is a member of a cluster of 3: xmpp1, xmpp2, xmpp3; the quorum is 2")
+    await told.tells("a member of a cluster of 3: xmpp1, xmpp2, xmpp3; quorum of 2")
 
 
 @pytest.mark.harms
@@ -70,7 +70,7 @@ async def test_a_node_tells_that_the_quorum_is_lost_and_back(cluster):
     for node in (leader, followers[1]):
         node.kill()
     gone = sorted((leader.name, followers[1].name))
-    await told.tells(f"quorum lost: 1 voter(s) reachable, 2 required; unreachable: {', '.join(gone)}")
+    await told.tells(f"quorum lost: votes here 1, needed 2; unreachable: {', '.join(gone)}")
     await cluster.whole()
     await told.tells("quorum regained: ")
     assert told.count("quorum lost") == 1, told.lines()
@@ -106,7 +106,7 @@ async def test_a_node_tells_that_it_cannot_take_its_certificate(cluster):
     path.write_bytes(b"?")
     try:
         os.kill(node.pid, signal.SIGHUP)
-        await told.tells("cannot reload the certificates; the previous certificates remain in use")
+        await told.tells("certificates not reloaded, the old ones stay in force")
     finally:
         path.write_bytes(good)
         os.kill(node.pid, signal.SIGHUP)
@@ -120,7 +120,7 @@ async def test_the_log_of_a_node_may_be_json(harness, cluster, tmp_path, monkeyp
     for line in lines:
         assert {"timestamp", "level", "message", "target"} <= set(line), line
         assert datetime.fromisoformat(line["timestamp"]).utcoffset().total_seconds() == 0
-    (leads,) = [line for line in lines if line["message"].startswith("this node is the leader in term")]
+    (leads,) = [line for line in lines if line["message"].startswith("this node leads in term")]
     assert (leads["level"], leads["leader"]) == ("INFO", "xmpp1") and isinstance(leads["term"], int)
     assert any(line.get("request") == "put_bridge" for line in lines), "fields stand beside the text"
 

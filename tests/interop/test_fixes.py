@@ -42,7 +42,7 @@ async def test_the_fix_for_a_node_that_is_not_reached_follows_from_the_cause(
             "no permission": (["--socket", closed], "as the user of the node"),
             "no socket": (["--socket", tmp_path / "absent"], "xmpp enable"),
             "the socket of a dead node": (["--socket", tmp_path / "dead"], "xmpp enable"),
-            "a certificate of another CA": (by(other.issue("foreign", role)), "not accepted by the CA"),
+            "a certificate of another CA": (by(other.issue("foreign", role)), "cannot be verified with the CA"),
             "a node of another CA": (by(other.issue("foreign", role), other.certificate), "--ca"),
             "an expired certificate": (by(expired), "expired at"),
             "a certificate without a role": (by(ours.issue("plain", f"DNS:{DOMAIN}")), "has no role"),

@@ -98,7 +98,7 @@ def test_every_member_can_invite_when_the_first_host_is_lost(site: Site) -> None
     assert site.do(2, "invite", "--revoke") == {"revoked": 2}
     assert "was revoked" in site.refused(4, "join", of_third)
     logs = "".join(path.read_text() for path in site.directory.glob("*/log/*"))
-    assert "issued a certificate to an invited host" in logs and " ERROR " not in logs
+    assert "an invited host got its certificate" in logs and " ERROR " not in logs
     for secret in (made["invitation"][-32:], of_third[-32:], made["web_password"], "PRIVATE KEY"):
         assert secret not in logs
 

@@ -41,7 +41,7 @@ async def test_each_option_of_a_directory_changes_one_setting(harness: Harness) 
             (settings,) = call(node, "reveal_settings", domain=node.domain)["directory"].values()
             return settings
 
-        assert "needs --ldap-url" in xmpp(node, f"domain set {node.domain} --ldap-base dc=a", code=2)
+        assert "requires --ldap-url" in xmpp(node, f"domain set {node.domain} --ldap-base dc=a", code=2)
         for first, second, changed in [
             (f"{ldap} --login-groups cn=staff", "--ldap-bind-password-file -", {"bind_password": NEW}),
             (f"{oidc} --login-groups staff", f"{oidc} --oidc-name-claim mail", {"name_claim": "mail"}),

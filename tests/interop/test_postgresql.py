@@ -159,7 +159,7 @@ async def restored_is_equal(cluster: StoreCluster, server: Postgres | None, user
     await talk(await cluster.login(ann, follower), bob, [], aside(follower.printed, f"backup --recipient {recipient} {file}"))
     after = await rows(await cluster.login(bob, cluster.nodes[0]))
     shown = follower.printed(f"backup show {file} --identity {key}")
-    assert "Store  : all rows" in shown and ("never into that database" in shown) == bool(server), shown
+    assert "Store  : all rows" in shown and ("never to the original database" in shown) == bool(server), shown
 
     with configured(2) as twin:
         first, second = twin.nodes

@@ -172,7 +172,9 @@ async def test_a_flooded_room_disturbs_nobody_outside(cluster: Cluster, rooms: s
 @pytest.mark.harms
 @pytest.mark.ceiling(120 + 20 * KILLS)
 @pytest.mark.reference
-async def test_successive_node_failures_do_not_affect_room_occupants(cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]) -> None:
+async def test_successive_node_failures_do_not_affect_room_occupants(
+    cluster: Cluster, rooms: str, record_property: Callable[[str, object], None]
+) -> None:
     await cluster.whole()
     room = f"hall@{rooms}"
     names = ["ann", "bob", "cat", "dan", "eve", "fay"]
@@ -217,7 +219,7 @@ async def test_successive_node_failures_do_not_affect_room_occupants(cluster: Cl
     assert [one.sessions for one in there] == [1] * len(there)
     resumptions = sum(one.resumptions for one in there)
     assert resumptions >= KILLS, "each node that died had occupants"
-    record_property("note", f"{KILLS} kills, {resumptions} resumptions, {len(bodies)} messages read by {len(there)}")
+    record_property("note", f"{KILLS} node failures, {resumptions} resumptions, {len(bodies)} messages received by {len(there)} occupants")
     await cluster.whole()
     ledger = await eventually(cluster.ledger, "one ledger")
     assert ledger["unaccounted"] == 0

@@ -76,8 +76,8 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     surprises += [f"not run: {test}" for test in allowed if test not in found]
     assert not surprises, "\n".join(surprises)
     counts = {verdict: sum(1 for other, _ in found.values() if other == verdict) for verdict in ("passed", "failed")}
-    faults = f", {counts['failed']} fail by faults of its own" if counts["failed"] else ""
-    record_property("note", f"{counts['passed']} of Smack's pass{faults}")
+    faults = f", {counts['failed']} fail because of bugs in Smack" if counts["failed"] else ""
+    record_property("note", f"{counts['passed']} of Smack's own tests pass{faults}")
 
 
 def play(cluster: Cluster, program: str, *more: str) -> None:

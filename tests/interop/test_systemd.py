@@ -96,10 +96,10 @@ def test_systemd_runs_the_node_as_its_own_user(host):
     pid = shown(host, "MainPID")
     assert do(host, f"stat --format=%U /proc/{pid}").strip() == "xmpp"
     assert set(do(host, "find /var/lib/xmpp -printf %u\\n").split()) == {"xmpp"}
-    assert "this node is the leader in term" in do(host, f"journalctl --unit {UNIT} --output cat")
+    assert "this node leads in term" in do(host, f"journalctl --unit {UNIT} --output cat")
     do(host, "xmpp support-bundle --file /root/bundle.tar.gz")
     log = do(host, "tar --extract --to-stdout --file /root/bundle.tar.gz --wildcards */log.txt")
-    assert "this node is the leader in term" in log
+    assert "this node leads in term" in log
 
 
 def test_a_node_that_dies_is_started_again(host):

@@ -142,7 +142,7 @@ async def test_the_log_and_the_doctor_say_why_clients_stay_out(harness: Harness)
             peer.sendall(b"GET /xmpp-websocket HTTP/1.1\r\nHost: example.test\r\n\r\n")
             await eventually(lambda: "missing_tls" in refused(node), "plain HTTP is noticed")
         assert refused(node)["unknown_domain"]["count"] == 20
-        lines = [line for line in (harness.directory / "node.log").read_text().splitlines() if "rejected a connection" in line]
+        lines = [line for line in (harness.directory / "node.log").read_text().splitlines() if "a connection is refused" in line]
         assert 0 < sum("other.test" in line for line in lines) < 20 and any("missing_tls" in line for line in lines), lines
         report = diagnosis.run(harness.binaries, "--socket", node.socket, "doctor", "--dns", node.cluster.dns)
         found = {one["object"]: (one["severity"], "other.test" in one["what"]) for one in report.refusals}

@@ -184,7 +184,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         assert node.xmpp("domain", "list")[1] == {**before, "anonymous": True}
         node.user("eve@other.test", PASSWORD)
         await follow(page, "Remove other.test")
-        confirm = "Type the name of the domain to remove its users"
+        confirm = "Type the domain name to confirm"
         await send(page, "Remove the domain")
         await faulty(page, confirm, "does not match the domain name")
         await expect(page.get_by_text("This permanently erases 1 user.")).to_be_visible()

@@ -305,7 +305,7 @@ impl std::fmt::Display for Machine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "{}, {} cores of {}, load average {:.1}. A bare fdatasync took {:.2} ms (p99 {:.2} ms) and {} µs of CPU time.",
+            "{}, {} cores of {}, load average {:.1}. A plain fdatasync took {:.2} ms (p99 {:.2} ms) and {} µs of CPU time.",
             self.date,
             self.cores,
             self.processor,

@@ -275,7 +275,7 @@ impl Node {
             }
             Err(faults) => {
                 let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
-                warn!(?faults, "cannot reload the certificates");
+                warn!(?faults, "certificates not reloaded");
                 faults
             }
         }

@@ -1654,7 +1654,7 @@ spec:
                 nullable: true
                 type: string
               imagePullPolicy:
-                description: When the kubelet pulls an image.
+                description: Image pull policy of the member pods.
                 enum:
                 - Always
                 - IfNotPresent
@@ -2824,7 +2824,7 @@ spec:
                       type: boolean
                     wildcard:
                       description: |-
-                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches one inner DNS label. Each
+                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly one DNS label. Each
                         tenant has separate rooms.
                       maxLength: 253
                       nullable: true

@@ -14,11 +14,11 @@ use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
 use crate::model::{Record, Restoring};
 
-/// Key of the cluster's record: `true` if the cluster began with a backup.
+/// Key of the cluster's record: `true` if the cluster was initialized from a backup.
 pub const RESTORED: &str = "restored";
 
 /// The message of the condition `Restored` has the report of the Job between these two.
-const BEGAN: &str = "the cluster began with a backup";
+const BEGAN: &str = "the cluster was initialized from a backup";
 const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.

@@ -131,7 +131,7 @@ fn unknown_field(given: &Value, known: &Value) -> Option<String> {
 
 /// Refuses a pod that would not ask the name servers of the Kubernetes cluster.
 fn check_names(spec: &Value, at: &str) -> anyhow::Result<()> {
-    let reason = "members find each other by names that only the name servers of the Kubernetes cluster know";
+    let reason = "members need the Kubernetes cluster's DNS to resolve each other's names";
     match spec["dnsPolicy"].as_str() {
         Some("Default") => bail!("{at}.dnsPolicy: cannot be Default: {reason}"),
         None | Some("" | "ClusterFirst") if spec["hostNetwork"] == true => {

@@ -216,7 +216,7 @@ pub struct RoomServiceSpec {
     /// Allows users to join a new room before its owner has configured it. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unlocked: bool,
-    /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches one inner DNS label. Each
+    /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly one DNS label. Each
     /// tenant has separate rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$"))]

@@ -121,7 +121,7 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
         }
         Err(PairFault::Mismatch) => {
             let what = format!(
-                "tls.key is not the key of tls.crt (serial {}): use a key and a certificate that were issued together",
+                "tls.key does not match tls.crt (serial {}): use a key and a certificate that were issued together",
                 facts.serial
             );
             return Some(("KeyMismatch", what));

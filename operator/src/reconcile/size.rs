@@ -34,7 +34,7 @@ impl ReconcileContext<'_> {
         let is_smaller = quantity(real.volume_size()) < quantity(&new);
         let is_derived = spec.recommended_volume().as_ref() == Some(&new);
         (is_derived && is_smaller && !self.observed.claims.is_empty()).then(|| {
-            format!("; existing volumes keep their size: for spec.expectedUsers, set spec.storage.size to {new}")
+            format!("; existing volumes are not resized automatically, so to fit spec.expectedUsers, set spec.storage.size to {new}")
         })
     }
 }

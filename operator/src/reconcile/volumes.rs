@@ -254,8 +254,9 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
         ),
     };
     let name = claim.name();
-    let message =
-        format!("claim {name} is still {has}, although {field}.size is {size}: {said}: {fix}");
+    let message = format!(
+        "claim {name} still has a capacity of {has}, although {field}.size is {size}: {said}: {fix}"
+    );
     ("VolumeNotGrown", message)
 }
 

@@ -32,7 +32,7 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
     };
     let mut others = record.servers();
     others.retain(|server| *server != OURS);
-    let mut rows = vec![row("This server, divided by", &others)];
+    let mut rows = vec![row("Ratio of this server to", &others)];
     for &figure in figures {
         // At a fixed rate, the deliveries say nothing about the most that a server can do.
         let tells = |case: &&str| figure != Figure::PerSecond || case.starts_with("window");

@@ -51,10 +51,7 @@ async fn joined_anew(lab: &Lab, node: usize, before: NodeId) -> Result<()> {
     until("it is a new member", anew).await?;
     lab.leader().await?;
     let log = lab.log(node)?;
-    ensure!(
-        log.contains("an outdated copy of its data directory"),
-        "{log}"
-    );
+    ensure!(log.contains("an old copy of its directory"), "{log}");
     Ok(())
 }
 
@@ -249,8 +246,8 @@ async fn a_copy_from_when_the_node_was_alone_does_not_lead() -> Result<()> {
     lab.cluster.start_node(0)?;
     joined_anew(&lab, 0, before).await?;
     let log = lab.log(0)?.split_off(earlier);
-    let (with_copy, _) = log.split_once("an outdated copy").context("it says so")?;
-    ensure!(!with_copy.contains("this node is the leader"), "{log}");
+    let (with_copy, _) = log.split_once("an old copy").context("it says so")?;
+    ensure!(!with_copy.contains("this node leads"), "{log}");
     Ok(())
 }
 
@@ -313,7 +310,7 @@ async fn a_clone_beside_its_original_takes_no_part() -> Result<()> {
     let _clone = Process::spawn("clone", &binary, &file, &log)?;
     let gave_up = async || {
         let log = fs::read_to_string(&log).unwrap_or_default();
-        log.contains("another process is running as the same member")
+        log.contains("another process runs as the same member")
             && log.contains("is alive; names are unique")
             && log.contains("waiting for `xmpp cluster join`")
     };

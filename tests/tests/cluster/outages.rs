@@ -185,9 +185,7 @@ async fn a_node_that_is_left_alone_tells_who_is_missing_even_after_a_restart() -
         ensure!(went.is_ok(), "{:?}", told().await);
         let log = lab.log(survivor)?;
         ensure!(
-            log.contains(
-                "this node is a member of a cluster of 3: xmpp1, xmpp2, xmpp3; the quorum is 2"
-            ),
+            log.contains("a member of a cluster of 3: xmpp1, xmpp2, xmpp3; quorum of 2"),
             "{log}"
         );
         for node in others {

@@ -178,7 +178,7 @@ fn page() -> Result<String> {
          ```toml\n{example}```\n\n\
          Relative paths are relative to the directory of the file. Durations are strings such as `\"150ms\"`, `\"30s\"`, `\"10m\"`; sizes\n\
          are bytes. The file contains no secrets: private keys are in separate files, and the secrets of bridges are in the replicated state.\n\
-         Use the same limits and timing on all nodes of a cluster: each node applies its own, except that `timing.detach_timeout` comes from the leader.\n\
+         Use the same limits and timing on all nodes. Each node applies its own values, except for `timing.detach_timeout`, which comes from the leader.\n\
          Three limits are different: `session_queue_stanzas`, `session_queue_bytes` and `state_bytes` are part of the replicated state\n\
          after `initialize`. Later changes in the file have no effect; a node reports differing values at startup.\n"
     );
@@ -194,7 +194,7 @@ fn page() -> Result<String> {
         )?;
         for field in fields(section)? {
             let default = match field.default.as_str() {
-                "" => "must be given",
+                "" => "required",
                 default => default,
             };
             let (key, bounds, words) = (&field.key, &field.bounds, &field.words);
@@ -229,7 +229,7 @@ impl Field {
             default = value.to_owned();
             match rest[value.len()..].starts_with(':') {
                 true => words.push(
-                    format!("Without it {after}.").replace("Without it it", "Without it the node"),
+                    format!("If unset, {after}.").replace("If unset, it ", "If unset, the node "),
                 ),
                 false => bounds = after.to_owned(),
             }

@@ -17,7 +17,7 @@ fn the_generated_table_of_findings_is_up_to_date() -> Result<()> {
     let found = read(FILE)?;
     let (before, rest) = found.split_once(BEGIN).context(BEGIN)?;
     let (_, after) = rest.split_once(END).context(END)?;
-    let mut table = String::from("\n| Code | Means |\n|---|---|\n");
+    let mut table = String::from("\n| Code | Meaning |\n|---|---|\n");
     for code in Code::ALL {
         writeln!(table, "| `{}` | {} |", code.text(), code.meaning())?;
     }

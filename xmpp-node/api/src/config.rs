@@ -219,7 +219,7 @@ pub struct Clients {
         skip_serializing_if = "Option::is_none"
     )]
     pub detach_timeout_max: Option<Duration>,
-    /// Whether clients may use SASL PLAIN inside TLS. Each such login uses a few milliseconds of CPU time. Default
+    /// Whether clients may use SASL PLAIN over TLS. Each such login uses a few milliseconds of CPU time. Default
     /// `false`.
     pub plain: bool,
     /// Whether clients may log in without a password (ANONYMOUS). Each client gets a temporary user with a random name,
@@ -243,7 +243,7 @@ pub struct Clients {
     /// Clients that send no origin, such as native apps, are always allowed. Default all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub websocket_origins: Vec<String>,
-    /// The tokens that clients without a password need; see `[clients.token]`. Default none.
+    /// Requires anonymous clients to present a token; see `[clients.token]`. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub token: Option<Token>,
 }
@@ -306,7 +306,7 @@ pub struct Peer {
     /// Address and port of the listener. Default `[::]:7222`.
     #[serde(default = "peer_listen")]
     pub listen: SocketAddr,
-    /// Host and port at which the other nodes reach this one. No default.
+    /// Host and port that other nodes use to connect to this node. No default.
     pub advertise: HostPort,
     /// PEM file with the node's certificate. With `ca`, it must be issued by the cluster's internal CA for server and
     /// client use, and contain the URI `xmpp-cluster:node/<name>`. With `trust`, the URI is not required and all nodes
@@ -314,7 +314,7 @@ pub struct Peer {
     pub certificate: PathBuf,
     /// PEM file with the certificate's private key. No default. The file is reloaded when it changes.
     pub key: PathBuf,
-    /// PEM file with the cluster's internal CA; several certificates while a CA is being replaced. Default none; this
+    /// PEM file with the cluster's internal CA. It can contain several certificates during a CA rotation. Default none; this
     /// or `trust` is required. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
@@ -323,7 +323,7 @@ pub struct Peer {
     /// Default none. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<PathBuf>,
-    /// DNS names of nodes, at most 64: a certificate that a CA in `trust` issued for one of them is trusted too. Default
+    /// Up to 64 DNS names of nodes. A certificate is also trusted if a CA in `trust` issued it for one of these names. Default
     /// none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trust_names: Vec<String>,
@@ -336,7 +336,7 @@ pub struct Admin {
     /// Address and port of the mutual TLS listener, or `"off"`. Default `[::]:8443`.
     #[serde(with = "listen_or_off")]
     pub listen: Option<SocketAddr>,
-    /// Path of the unix socket, at most 100 bytes; only the node's own user may open it.
+    /// Path of the Unix socket, at most 100 bytes; only the node's own user may open it.
     /// Default `admin.sock` in `node.dir`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub socket: Option<PathBuf>,
@@ -410,7 +410,7 @@ pub struct Cluster {
     /// cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
-    /// Peer addresses (`host:7222`) through which an empty node asks to join, at most 16. Default none: it waits
+    /// Up to 16 peer addresses (`host:7222`) that an empty node contacts to join the cluster. Default none: it waits
     /// for `initialize` or `join`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<HostPort>,

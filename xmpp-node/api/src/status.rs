@@ -93,7 +93,7 @@ pub struct NodeIdError;
 
 impl fmt::Display for NodeIdError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a node id is 16 hexadecimal digits")
+        f.write_str("a node ID must be 16 hexadecimal digits")
     }
 }
 

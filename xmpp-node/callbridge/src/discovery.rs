@@ -54,7 +54,7 @@ impl Discovery {
                 if self.last.is_empty() {
                     return Err(error);
                 }
-                tracing::warn!(%error, "DNS lookup failed; using the previous result");
+                tracing::warn!(%error, "DNS failed, using its former answer");
                 Ok(self.last.clone())
             }
             Err(error) => Err(error),

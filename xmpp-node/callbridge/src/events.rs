@@ -40,12 +40,12 @@ pub(crate) fn disconnected(server: Option<&Server>, failure: &Failure) {
 
 /// The bridge left its server to choose one again.
 pub(crate) fn left(server: &Server) {
-    tracing::info!(server = %server.target, address = %server.address, "disconnected to select a server again");
+    tracing::info!(server = %server.target, address = %server.address, "left to find a server anew");
 }
 
 /// A file is used, but may not mean what its owner thinks.
 pub(crate) fn dubious(file: &Path, warning: &dyn Display) {
-    tracing::warn!(file = %file.display(), %warning, "the file was loaded, but other programs may interpret it differently");
+    tracing::warn!(file = %file.display(), %warning, "a file is used, but other programs may read it differently");
 }
 
 fn connected_line(server: &Server, secure: bool) -> String {

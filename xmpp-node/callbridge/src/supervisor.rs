@@ -284,7 +284,7 @@ impl Supervisor {
             tracing::warn!(
                 sent_again,
                 count_known,
-                "the session has expired on the server and cannot be resumed"
+                "the server did not know the session any more"
             );
             shared.emit(Event::ResumptionFailed {
                 sent_again,

@@ -53,8 +53,8 @@ pub(super) struct BackupCommand {
     /// backup gets a timestamped name. An existing backup file is replaced only after the new backup is complete.
     #[arg(required = true)]
     place: Option<Place>,
-    /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted; the new one is
-    /// always kept, and so is every backup that a kept incremental backup needs.
+    /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted, unless a retained
+    /// incremental backup depends on them. The new backup is always kept.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
     /// Write only what has changed since the newest backup in the directory or bucket. A restore then needs all files
@@ -84,7 +84,7 @@ enum Other {
         #[command(flatten)]
         open: OpenWith,
     },
-    /// Check a backup and the files that it needs, or all backups in a directory or S3 bucket.
+    /// Verify a backup and its chain, or all backups in a directory or S3 bucket.
     ///
     /// Without the passphrase or key, only the checksums of backups created with --incremental are checked. The exit
     /// code is 1 if a backup is missing, damaged or unchecked.

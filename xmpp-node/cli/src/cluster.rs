@@ -75,7 +75,7 @@ pub(super) enum ClusterCommand {
         #[arg(long)]
         discard: bool,
     },
-    /// Skip a step in the replicated log that has halted the cluster.
+    /// Resume a halted cluster by skipping the failed step of the replicated log.
     Skip(skip::SkipArguments),
     /// Remove a node from the cluster.
     Remove {

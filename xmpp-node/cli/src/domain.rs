@@ -56,8 +56,7 @@ enum Further {
     Add(Box<Change>),
     /// Change a domain. Omitted options keep their values.
     Set(Box<Change>),
-    /// Remove a domain and end its sessions. The first domain is instead reset to the settings in the configuration
-    /// files.
+    /// Remove a domain and end its sessions. The first domain cannot be removed, and is reset to the settings in node.toml.
     Remove {
         /// Domain name.
         #[arg(value_parser = typed_name)]

@@ -8,6 +8,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use xmpp_node_api::admin::Survivors;
+use xmpp_node_api::status::reason::explained;
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, Health, MemberRole, NodeRole, NodeStatus, PeerStatus, RefusalReason,
     RefusalStatus,
@@ -30,9 +31,7 @@ pub fn loss(survivors: &Survivors) -> String {
             until.shown()
         ),
         (0, false, None) => {
-            format!(
-                "it is unknown whether {name} is up to date: recently accepted data may be lost"
-            )
+            format!("it is unknown whether {name} is up to date: recent data may be lost")
         }
         (lacks, _, Some(until)) => format!(
             "{name} is missing at least {lacks} log entries, which will be lost; it has all data that was accepted until {} UTC",
@@ -84,10 +83,7 @@ pub fn node_status(status: &NodeStatus) -> String {
         "Ready",
         match status.ready.ok {
             true => "yes".to_owned(),
-            false => format!(
-                "no: {}",
-                xmpp_node_api::status::reason::explained(&status.ready.reason)
-            ),
+            false => format!("no: {}", explained(&status.ready.reason)),
         },
     );
     if status.draining {

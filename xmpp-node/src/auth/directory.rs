@@ -194,9 +194,9 @@ impl Directory {
         let former = std::mem::replace(&mut *lock(&self.fault), fault.cloned());
         match (former, fault) {
             (None, Some(fault)) => {
-                warn!(domain = self.domain, %fault, fix = fault.fix, "the directory is unavailable")
+                warn!(domain = self.domain, %fault, fix = fault.fix, "the directory fails")
             }
-            (Some(_), None) => info!(domain = self.domain, "the directory is available again"),
+            (Some(_), None) => info!(domain = self.domain, "the directory answers again"),
             (None, None) | (Some(_), Some(_)) => {}
         }
     }

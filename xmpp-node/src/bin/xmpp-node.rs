@@ -108,16 +108,13 @@ fn main() -> ExitCode {
             Err(error) if arguments.check || renewed => return fail(&error),
             Err(error) => match renew_before_start(&arguments.config) {
                 Ok(true) => {
-                    let _ = writeln!(
-                        std::io::stderr(),
-                        "renewed the certificate for client connections"
-                    );
+                    let _ = writeln!(std::io::stderr(), "the certificate for clients was renewed");
                     renewed = true;
                 }
                 Ok(false) => return fail(&error),
                 Err(cause) => {
                     return fail(&format!(
-                        "{error}\ncannot renew the certificate for client connections: {cause:#}"
+                        "{error}\nthe certificate for clients cannot be renewed: {cause:#}"
                     ));
                 }
             },

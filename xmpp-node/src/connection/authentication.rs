@@ -210,7 +210,7 @@ impl Connection {
     pub(super) fn refused_disabled(&mut self, user: &str) {
         match credentials::allowed(&self.context, self.source, user) {
             Ok(()) => {
-                tracing::info!(user, from = %self.source, "rejected the login of a disabled user")
+                tracing::info!(user, from = %self.source, "refused a disabled user")
             }
             Err(wait) => self.too_early(wait),
         }

@@ -102,7 +102,7 @@ impl Bound {
                 // The client may ask again as soon as it has its answer, so this task must not wait.
                 tokio::spawn(async move {
                     if decision.await == Ok(Ok(())) {
-                        info!(client = client.as_str(), "a user changed their password");
+                        info!(client = client.as_str(), "a user has changed its password");
                     }
                 });
             }

@@ -63,10 +63,7 @@ impl Removed {
             ),
             Self::Outdated { through } => {
                 Identity::open(&settings.dir)?.set_joining(Some(&through))?;
-                warn!(
-                    through,
-                    "this node discarded its outdated data and is rejoining the cluster"
-                );
+                warn!(through, "discarded the outdated data; rejoining");
             }
             Self::Recovery(how) => {
                 warn!(
@@ -239,10 +236,7 @@ impl Node {
         let Some(through) = self.joins_through() else {
             return;
         };
-        info!(
-            through,
-            "resuming an interrupted attempt to join the cluster"
-        );
+        info!(through, "resuming an interrupted join");
         let seeds = self.settings.seeds.iter().map(ToString::to_string);
         let known = seeds.chain(self.consensus.other_addresses());
         self.join_one_of(std::iter::once(through).chain(known).collect())

@@ -265,36 +265,36 @@ mod tests {
         assert_eq!(told("", None), Vec::<String>::new());
         assert_eq!(
             told("1 2! 3!", None),
-            ["this node is a member of a cluster of 3: xmpp1, xmpp2, xmpp3; the quorum is 2"]
+            ["a member of a cluster of 3: xmpp1, xmpp2, xmpp3; quorum of 2"]
         );
         assert_eq!(
             told("1 2 3!", Some((2, 5))),
             [
                 "xmpp2 is reachable",
-                "xmpp2 is the leader in term 5",
-                "quorum regained: 2 voter(s) reachable, 2 required"
+                "xmpp2 leads in term 5",
+                "quorum regained: votes here 2, needed 2"
             ]
         );
         assert_eq!(told("1 2 3", Some((2, 5))), ["xmpp3 is reachable"]);
         assert_eq!(told("1 2 3", Some((2, 5))), Vec::<String>::new());
         assert_eq!(
             told("1 2! 3", Some((1, 6))),
-            ["xmpp2 is unreachable", "this node is the leader in term 6"]
+            ["xmpp2 is unreachable", "this node leads in term 6"]
         );
         assert_eq!(
             told("1 2! 3!", None),
             [
                 "xmpp3 is unreachable",
-                "the cluster has no leader; the last leader was xmpp1",
-                "quorum lost: 1 voter(s) reachable, 2 required; unreachable: xmpp2, xmpp3"
+                "nobody leads; xmpp1 led last",
+                "quorum lost: votes here 1, needed 2; unreachable: xmpp2, xmpp3"
             ]
         );
         assert_eq!(
             told("1 2 3!", Some((2, 7))),
             [
                 "xmpp2 is reachable",
-                "xmpp2 is the leader in term 7",
-                "quorum regained: 2 voter(s) reachable, 2 required"
+                "xmpp2 leads in term 7",
+                "quorum regained: votes here 2, needed 2"
             ]
         );
         // A member that comes back under a new id, as a learner at first.

@@ -183,47 +183,35 @@ impl fmt::Display for Event {
         match self {
             Self::Member { members, needed } => write!(
                 f,
-                "this node is a member of a cluster of {}: {}; the quorum is {needed}",
+                "a member of a cluster of {}: {}; quorum of {needed}",
                 members.len(),
                 members.join(", ")
             ),
             Self::Leads {
                 term, here: true, ..
-            } => write!(f, "this node is the leader in term {term}"),
-            Self::Leads { name, term, .. } => write!(f, "{name} is the leader in term {term}"),
-            Self::NoLeader { last } => {
-                write!(f, "the cluster has no leader; the last leader was {last}")
-            }
+            } => write!(f, "this node leads in term {term}"),
+            Self::Leads { name, term, .. } => write!(f, "{name} leads in term {term}"),
+            Self::NoLeader { last } => write!(f, "nobody leads; {last} led last"),
             Self::Joined { name, .. } => write!(f, "{name} joined the cluster"),
             Self::Votes { name } => write!(f, "{name} votes"),
             Self::Removed { name, .. } => write!(f, "{name} was removed from the cluster"),
             Self::Moved { name, address } => write!(f, "{name} moved to {address}"),
             Self::Outdated { why } => {
-                write!(
-                    f,
-                    "this node is running on an outdated copy of its data directory: {why}"
-                )
+                write!(f, "this node has an old copy of its directory: {why}")
             }
-            Self::Differs(how) => write!(f, "this node stops serving and keeps its data: {how}"),
+            Self::Differs(how) => write!(f, "this node stops and keeps its data: {how}"),
             Self::Unreachable { name, .. } => write!(f, "{name} is unreachable"),
             Self::Reachable { name, .. } => write!(f, "{name} is reachable"),
             Self::QuorumLost { seen, needed, away } => write!(
                 f,
-                "quorum lost: {seen} voter(s) reachable, {needed} required; unreachable: {}",
+                "quorum lost: votes here {seen}, needed {needed}; unreachable: {}",
                 away.join(", ")
             ),
             Self::QuorumRegained { seen, needed } => {
-                write!(
-                    f,
-                    "quorum regained: {seen} voter(s) reachable, {needed} required"
-                )
+                write!(f, "quorum regained: votes here {seen}, needed {needed}")
             }
-            Self::Shut { reason } => write!(
-                f,
-                "not accepting connections: {}",
-                xmpp_node_api::status::reason::explained(reason)
-            ),
-            Self::Open => f.write_str("accepting connections"),
+            Self::Shut { reason } => write!(f, "streams are sent elsewhere: {reason}"),
+            Self::Open => f.write_str("streams are served"),
             Self::Registered { bridge, .. } => write!(f, "bridge {bridge} registered"),
             Self::Detached { bridge, end, .. } => {
                 write!(f, "bridge {bridge} disconnected: {}", told(*end))
@@ -240,7 +228,7 @@ const fn told(end: StreamEnd) -> &'static str {
     match end {
         StreamEnd::Error(condition) => condition.as_str(),
         StreamEnd::Closed => "closed by the bridge",
-        StreamEnd::PeerError => "closed by the bridge with an error",
+        StreamEnd::PeerError => "the bridge ended it with an error",
         StreamEnd::Lost => "connection lost",
     }
 }
@@ -251,8 +239,8 @@ const fn why(reason: RefusalReason) -> &'static str {
         RefusalReason::WrongSecret => "wrong secret",
         RefusalReason::WrongCertificate => "no certificate that is valid for its name",
         RefusalReason::UnknownBridge => "no bridge has that name",
-        RefusalReason::Conflict => "another connection already uses that name",
-        RefusalReason::TooManyFailures => "too many failed attempts",
+        RefusalReason::Conflict => "another stream serves it",
+        RefusalReason::TooManyFailures => "too many attempts before it failed",
     }
 }
 
@@ -290,7 +278,7 @@ mod tests {
                     members: vec!["xmpp1".to_owned(), "xmpp2".to_owned(), "xmpp3".to_owned()],
                     needed: 2,
                 },
-                "this node is a member of a cluster of 3: xmpp1, xmpp2, xmpp3; the quorum is 2",
+                "a member of a cluster of 3: xmpp1, xmpp2, xmpp3; quorum of 2",
             ),
             (
                 Event::Leads {
@@ -298,7 +286,7 @@ mod tests {
                     term: 4,
                     here: true,
                 },
-                "this node is the leader in term 4",
+                "this node leads in term 4",
             ),
             (
                 Event::Leads {
@@ -306,11 +294,11 @@ mod tests {
                     term: 4,
                     here: false,
                 },
-                "NAME is the leader in term 4",
+                "NAME leads in term 4",
             ),
             (
                 Event::NoLeader { last: name() },
-                "the cluster has no leader; the last leader was NAME",
+                "nobody leads; NAME led last",
             ),
             (
                 Event::Joined { name: name(), id },
@@ -330,9 +318,9 @@ mod tests {
             ),
             (
                 Event::Outdated {
-                    why: "xmpp2 reports that this node's log once reached entry 90, but now ends at 60".to_owned(),
+                    why: "xmpp2 knows that its log held entry 90, and ends at 60".to_owned(),
                 },
-                "this node is running on an outdated copy of its data directory: xmpp2 reports that this node's log once reached entry 90, but now ends at 60",
+                "this node has an old copy of its directory: xmpp2 knows that its log held entry 90, and ends at 60",
             ),
             (
                 Event::Differs(Divergence {
@@ -341,7 +329,7 @@ mod tests {
                     since: xmpp_node_api::time::Timestamp::from_unix_ms(0),
                     decided: true,
                 }),
-                "this node stops serving and keeps its data: its state differs from that of xmpp2, xmpp3 at entry 90",
+                "this node stops and keeps its data: its state differs from that of xmpp2, xmpp3 at entry 90",
             ),
             (
                 Event::Unreachable {
@@ -363,19 +351,19 @@ mod tests {
                     needed: 2,
                     away: vec!["xmpp2".to_owned(), "xmpp3".to_owned()],
                 },
-                "quorum lost: 1 voter(s) reachable, 2 required; unreachable: xmpp2, xmpp3",
+                "quorum lost: votes here 1, needed 2; unreachable: xmpp2, xmpp3",
             ),
             (
                 Event::QuorumRegained { seen: 2, needed: 2 },
-                "quorum regained: 2 voter(s) reachable, 2 required",
+                "quorum regained: votes here 2, needed 2",
             ),
             (
                 Event::Shut {
                     reason: "the node drains",
                 },
-                "not accepting connections: the node is draining",
+                "streams are sent elsewhere: the node drains",
             ),
-            (Event::Open, "accepting connections"),
+            (Event::Open, "streams are served"),
             (
                 Event::Registered {
                     bridge: bridge(),
@@ -393,7 +381,7 @@ mod tests {
             ),
             (
                 detached(StreamEnd::PeerError),
-                "bridge BRIDGE disconnected: closed by the bridge with an error",
+                "bridge BRIDGE disconnected: the bridge ended it with an error",
             ),
             (
                 detached(StreamEnd::Error(StreamCondition::SystemShutdown)),
@@ -413,11 +401,11 @@ mod tests {
             ),
             (
                 refused(RefusalReason::Conflict),
-                "bridge BRIDGE refused: another connection already uses that name",
+                "bridge BRIDGE refused: another stream serves it",
             ),
             (
                 refused(RefusalReason::TooManyFailures),
-                "bridge BRIDGE refused: too many failed attempts",
+                "bridge BRIDGE refused: too many attempts before it failed",
             ),
         ]
     }

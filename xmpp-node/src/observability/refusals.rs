@@ -91,7 +91,7 @@ impl Refusals {
             .clients
             .note(cause, from, detail, Timestamp::now());
         if let Some(untold) = told {
-            tracing::info!(cause = cause.as_str(), %from, untold, "rejected a connection: {detail}");
+            tracing::info!(cause = cause.as_str(), %from, untold, "a connection is refused: {detail}");
         }
     }
 

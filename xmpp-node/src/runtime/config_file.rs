@@ -19,7 +19,8 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Fault> {
 pub(crate) fn parse(text: &str) -> Result<Config, Fault> {
     let is_pasted = |line: &str| xmpp_files::pem::has_key(line.split('#').next().unwrap_or(line));
     if let Some(before) = text.lines().position(is_pasted) {
-        let reason = "has a private key: put it into a file, and write the name of that file here";
+        let reason =
+            "contains a private key: save the key in a file, and specify the file name instead";
         return Err(Fault::new(
             "(file)",
             format!("line {}: {reason}", before + 1),

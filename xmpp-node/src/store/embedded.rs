@@ -172,7 +172,7 @@ impl Embedded {
         }
         let (dir, free, reserve) = (self.dir.display(), free >> 20, reserve >> 20);
         Err(Error::Full(format!(
-            "the disk of {dir} has {free} MiB free, and {reserve} MiB are reserved; enlarge it"
+            "the disk of {dir} has {free} MiB free, and {reserve} MiB are reserved; enlarge the disk"
         )))
     }
 

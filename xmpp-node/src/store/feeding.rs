@@ -254,7 +254,7 @@ impl Feeder<'_> {
         let mut cause = match self.found.cursor {
             Some(_) => format!("PostgreSQL at {place} has lost the records {first} to {trimmed}"),
             None => format!(
-                "PostgreSQL at {place} has lost the records, or is not restored yet: the database has no store"
+                "PostgreSQL at {place} has lost the records or has not been restored yet: the database has no store"
             ),
         };
         if !self.found.failures.is_empty() {

@@ -16,7 +16,7 @@ use crate::time::duration_text;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Token {
-    /// File with the key that the tokens are signed with: a secret for HS256, HS384 or HS512, or a public key in PEM.
+    /// File with the key for verifying tokens: a secret for HS256, HS384 or HS512, or a public key in PEM.
     /// Default none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` is required. The file is reloaded when
     /// it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,7 +39,7 @@ pub struct Token {
     /// The accepted values of `aud`. Default none: all are accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub audiences: Vec<String>,
-    /// Whether a token without the claim `room` is valid, for all rooms. Default false.
+    /// Whether to accept tokens without a `room` claim. Such tokens are valid for all rooms. Default false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
     /// An additional value for `audiences`. Default none.
@@ -55,7 +55,7 @@ pub struct Token {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
-    /// `stun`, `turn`, or `turns` for TURN inside TLS. No default.
+    /// `stun`, `turn`, or `turns` for TURN over TLS. No default.
     #[serde(rename = "type")]
     pub kind: RelayKind,
     /// DNS name or IP address of the relay. No default.
@@ -193,7 +193,8 @@ impl Clients {
             let reason = token.fault();
             faults.extend(reason.map(|reason| ("token", reason)));
             if !self.anonymous {
-                let reason = "needs clients.anonymous = true: it admits clients without a password";
+                let reason =
+                    "requires clients.anonymous = true, because tokens apply to anonymous login";
                 faults.push(("token", reason.to_owned()));
             }
         }

@@ -27,11 +27,11 @@ pub struct Timing {
     /// times as long.
     #[serde(with = "duration_text")]
     pub heartbeat: Duration,
-    /// Shortest time without a heartbeat after which a follower starts an election. Default 150ms; 50ms to 30s, and at
+    /// Minimum election timeout: the time without a heartbeat before a follower starts an election. Default 150ms; 50ms to 30s, and at
     /// least twice `heartbeat`.
     #[serde(with = "duration_text")]
     pub election_min: Duration,
-    /// Longest time without a heartbeat after which a follower starts an election. Default 300ms; 100ms to 1m, and
+    /// Maximum election timeout. Default 300ms; 100ms to 1m, and
     /// above `election_min`. Failover from an unresponsive leader takes up to twice as long.
     #[serde(with = "duration_text")]
     pub election_max: Duration,

@@ -151,7 +151,7 @@ pub(super) fn ancestors(
         };
         // Anybody who can write the file can put anything into the label.
         if Dated::read(&wanted.name).is_none() || found.iter().any(|it| it.name == wanted.name) {
-            break invalid("the label of the next backup is damaged");
+            break invalid("the metadata of the next backup is damaged");
         }
         match Member::read(location, &wanted.name, meter) {
             Ok(member)
@@ -163,7 +163,7 @@ pub(super) fn ancestors(
             {
                 found.push(member)
             }
-            Ok(_) => break invalid("this is not the file that the next backup continues"),
+            Ok(_) => break invalid("the next backup is based on a different file than this one"),
             Err(broken) => break Some(broken),
         }
     };
@@ -213,7 +213,7 @@ pub(super) fn previous(
         }
         if known.count() > *first.get_or_insert_with(|| known.count()) * MAX_GROWTH + FEW_CHUNKS {
             return Err(ordinary(
-                "the changes since the last full backup are much larger than the state",
+                "the changes since the last full backup have grown too large",
             ));
         }
     }

@@ -177,7 +177,7 @@ impl Shown {
             (Some(into), _) => format!(", restored into {into}"),
             (None, StoreBackend::Sqlite) => String::new(),
             (None, StoreBackend::Postgresql) => {
-                ", which are restored into an empty database or SQLite, never into that database"
+                "; a restore writes these rows to SQLite or an empty database, never to the original database"
                     .to_owned()
             }
         };
@@ -192,7 +192,7 @@ impl Shown {
         let mut line = format!("{place}, created at {} UTC", self.label.made.shown());
         if let Some(inside) = &self.inside {
             line += &format!(
-                " by cluster {}, has {} bridge(s), {} user(s) and {} waiting stanza(s)",
+                " by cluster {}, has {} bridge(s), {} user(s) and {} queued stanza(s)",
                 inside.cluster, inside.bridges, inside.users, inside.waiting
             );
         }

@@ -40,7 +40,7 @@ struct Files {
     /// Daily upload quota per user. The value `default` means ten times the maximum file size.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     daily_bytes: Option<Setting<u64>>,
-    /// Maximum total size of all files. The value `default` means 4GiB, or unlimited with an S3 bucket.
+    /// Maximum total size of all files. The value `default` means 4MiB per user (at least 4GiB), or unlimited with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
     /// Number of days to keep uploaded files [default: 30].
@@ -333,7 +333,7 @@ mod tests {
             ("--without upload --file-days 3", "cannot be combined"),
             (
                 "--upload-url https://a.test --bucket b",
-                "needs --bucket-endpoint",
+                "requires --bucket-endpoint",
             ),
         ] {
             let said = enable(&Chat::default(), options).expect_err(options);

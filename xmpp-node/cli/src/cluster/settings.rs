@@ -13,7 +13,7 @@ use crate::{Answer, Failure, Output, managed};
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitArguments {
-    /// Expected number of users, or "default" for 10000. All limits and budgets that you have not set follow from it.
+    /// Expected number of users, or "default" for 10000. It determines the defaults of all limits and budgets.
     #[arg(long, value_name = "COUNT", value_parser = expected_users_or_default, conflicts_with_all = ["session_queue_stanzas", "session_queue_bytes", "state_bytes", "budget"])]
     expected_users: Option<ExpectedUsers>,
     /// Maximum number of stanzas queued per session.

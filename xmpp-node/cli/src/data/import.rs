@@ -278,7 +278,7 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
     }
     let first = Step {
         why: format!(
-            "There will be {users} users, but the cluster is sized for {}",
+            "The import would result in {users} users, but the cluster is sized for {}",
             old.users()
         ),
         fix: format!("xmpp cluster limits --expected-users {expected}"),

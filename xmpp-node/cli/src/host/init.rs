@@ -46,7 +46,7 @@ pub(crate) struct InitCommand {
     /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
-    /// Expected number of users, from which the limits and budgets follow [default: 10000].
+    /// Expected number of users, which determines the default limits and budgets [default: 10000].
     #[arg(long, value_name = "COUNT", value_parser = cluster::settings::expected_users)]
     expected_users: Option<u32>,
     /// Leave the node empty, so that `xmpp restore` can create the cluster from a backup.

@@ -232,7 +232,7 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
             "port {} is not a peer port; use the address exactly as `xmpp invite` printed it",
             address.port()
         ),
-        EnrolmentError::OtherCluster => "the invitation was copied incorrectly, its port is not a peer port, or the inviting node was reinstalled; the invitation's secret was not sent. Create a new invitation with `xmpp invite` on any member".to_owned(),
+        EnrolmentError::OtherCluster => "create a new invitation with `xmpp invite` on any member. Possible causes: the invitation was copied incorrectly, the port is not a peer port, or the inviting node was reinstalled. The host was not trusted, so the invitation's secret was not sent".to_owned(),
         EnrolmentError::Handshake(_) => "check this host's clock, and that the address points to the member and not to a proxy that terminates TLS".to_owned(),
         EnrolmentError::Malformed => "use the same release on all hosts".to_owned(),
     };

@@ -235,8 +235,8 @@ fn configuration(
     }
     let bind = bind.map(|it| it.to_string()).unwrap_or_default();
     format!(
-        r#"# HAProxy (2.6 or newer) in the place of Jitsi's Prosody. jicofo and the videobridges never notice that the host of their node
-# has died. HAProxy does, and closes their connections, so that they resume their sessions on another node.
+        r#"# HAProxy (2.6 or newer) replaces Jitsi's Prosody. jicofo and the videobridges do not detect the failure of their node's host.
+# HAProxy detects it and closes their connections, so that they resume their sessions on another node.
 # `xmpp jitsi haproxy` prints this file with the members of your cluster.
 global
     maxconn 9000
@@ -248,27 +248,27 @@ defaults
     balance leastconn
     timeout connect 1s
     option redispatch 1
-    # The nodes close silent streams themselves.
+    # The nodes close unresponsive streams themselves.
     timeout client 25h
     timeout server 25h
-    # The kernel of a node answers these probes however busy it is. With `tcp-ut`, which has no effect on `default-server`, a silent host
-    # loses its idle and its busy connections within 5 s.
+    # The kernel answers keepalive probes even if the node is busy. Together with `tcp-ut`, which must be set on each server line,
+    # they close all connections to an unreachable host within 5 s.
     option srvtcpka
     srvtcpka-idle 1s
     srvtcpka-intvl 1s
     srvtcpka-cnt 3
 
-    # A node is given up after three failed checks: after 5 s if it says that it is not ready, which no election takes, and
-    # after 8 to 9 s if it is silent. If the members are more than 150 ms apart, set `fall 5`.
+    # A node is marked down after three failed checks. That takes 5 s if it reports not ready, which is longer than an election,
+    # and 8 to 9 s if it is unreachable. If the round-trip time between members exceeds 150 ms, set `fall 5`.
     option httpchk GET /readyz
     default-server port {check} inter 1s fastinter 2500ms fall 3 rise 1 on-marked-down shutdown-sessions
 
-# jicofo, the videobridges, jibri and jigasi. TLS ends at the nodes.
+# jicofo, the videobridges, jibri and jigasi. TLS terminates at the nodes.
 listen programs
     bind "{bind}:${{XMPP_PORT-5222}}"
 {clients}
-# WebSocket and BOSH from Jitsi's nginx. Any node takes any request of a BOSH session. The nodes believe the X-Forwarded-For
-# that comes this way, so only nginx should reach this port.
+# WebSocket and BOSH from Jitsi's nginx. Any node can handle any request of a BOSH session. The nodes trust the
+# X-Forwarded-For header on this port, so only nginx should be able to reach it.
 listen browsers
     bind "{bind}:${{PROSODY_HTTP_PORT-5280}}"
 {browsers}"#

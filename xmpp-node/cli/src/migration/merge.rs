@@ -71,7 +71,7 @@ impl Merging {
                 "{place}: line breaks are missing: copy the text again, so that each label begins a line"
             )),
             What::Rest(name) => self.note(format!(
-                "bridge {name}: {place} follows its secret and was ignored: if the secret was split across two lines, join them and import again"
+                "bridge {name}: the text at {place} follows its secret and was ignored: if the secret was split across two lines, join them and import again"
             )),
             What::Server(name, address) => self.note(format!(
                 "bridge {name} connects only to {address} and cannot fail over: leave `Server address` blank once the SRV records point to the new servers"
@@ -81,7 +81,7 @@ impl Merging {
                 match &self.domain {
                     Some(said) if said.value == domain => {}
                     Some(said) => self.faults.push(format!(
-                        "domain {domain} at {place}, but {} at {}: all bridges of a cluster share one domain; import each domain separately",
+                        "found domain {domain} at {place}, but {} at {}: all bridges of a cluster share one domain; import each domain separately",
                         said.value, said.place
                     )),
                     None => self.domain = Some(Said { value: domain, place: place.to_owned() }),

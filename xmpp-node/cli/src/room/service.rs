@@ -182,7 +182,7 @@ pub(crate) async fn pending_erasures(client: &AdminClient) -> Result<String, Fai
     for pending in erasure::list(client).await? {
         if let ErasureTarget::RoomService { domain } = &pending.target {
             text += &format!(
-                "{domain} is out of service and will be erased at {}. To restore it, {}\n",
+                "{domain} is disabled and will be erased at {}. To restore it, {}\n",
                 pending.due.shown(),
                 managed::advice(&format!("run `xmpp erasure cancel {}`", pending.target))
             );

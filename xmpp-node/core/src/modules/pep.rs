@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `directory` | nodes and items, and their bounds; no side effects |
 //! | `config` | the settings of a node, their form, and publish-options |
-//! | `access`, `refusal` | who may read a node, and the errors |
+//! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
 //! | `publishing`, `nodes` | the owner changes items, and nodes |
 //! | `reading` | answers that may need rows of the store |
 //! | `subscriptions` | explicit subscriptions, and affiliations |
@@ -36,6 +36,7 @@ mod rooms;
 mod subscriptions;
 pub(super) mod transfer;
 mod vcard;
+mod wording;
 
 use serde::{Deserialize, Serialize};
 
@@ -153,7 +154,7 @@ impl Module for Pep {
             (_, "pubsub", PUBSUB | OWNER) => serve(cx, &request),
             _ => return None,
         };
-        Some(answer.unwrap_or_else(|refusal| refusal.answer(iq.stanza)))
+        Some(answer.unwrap_or_else(|refusal| refusal.answer(cx.level(), iq.stanza)))
     }
 
     fn outline(lookup: &Lookup, _: &Page) -> Option<Page> {

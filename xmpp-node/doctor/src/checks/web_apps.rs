@@ -87,8 +87,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     if used.saturating_mul(5) < most.saturating_mul(4) {
         return None;
     }
-    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms, run `xmpp room list`, then \
-     `xmpp room destroy NAME`";
+    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms, run `xmpp room list`, then `xmpp room remove NAME`";
     let (what, fix) = match name.as_str() {
         "anonymous_users" => (
             "anonymous users",

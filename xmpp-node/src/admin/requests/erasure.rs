@@ -61,7 +61,7 @@ impl Node {
         if !erasure::is_suspended(&self.streams.applied.router(), domain) {
             return Ok(());
         }
-        let text = format!("{field}: {domain} is out of service, and its erasure is pending");
+        let text = format!("{field}: {domain} is disabled and scheduled for erasure");
         Err(AdminError::new(ErrorCode::Conflict, text)
             .with_fix("see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`"))
     }
@@ -115,7 +115,7 @@ impl Node {
                 "schedule their erasure too, or remove them",
             ),
             Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
-                "the maximum number of room services is already scheduled for erasure",
+                "too many room services are already scheduled for erasure",
                 "run `xmpp erasure now` to erase some of those room services",
             ),
             Err(error) => Err(self.level_failure(error, Level::V0_4)),

@@ -42,7 +42,7 @@ impl Node {
         let expires = Timestamp::from_unix_ms(expires);
         let tls = &self.settings.tls;
         tls.invitations().add(&secret, &cluster, expires);
-        info!(%expires, "created an invitation");
+        info!(%expires, "an invitation was made");
         let made = Invitation::new(self.settings.advertise.clone(), &ca, secret);
         Ok(admin::Invitation {
             invitation: Some(made.text()),
@@ -55,7 +55,7 @@ impl Node {
     pub(super) fn revoke(&self) -> u32 {
         let count = self.settings.tls.invitations().revoke(Timestamp::now());
         if count > 0 {
-            info!(count, "revoked the invitations");
+            info!(count, "invitations were revoked");
         }
         count
     }
@@ -104,7 +104,7 @@ impl Node {
             .admit(&request.secret, &cluster, from, now);
         admitted.inspect_err(|reason| {
             if !matches!(reason, InvitationError::Throttled { .. }) {
-                warn!(%from, %reason, "rejected a host's request to join");
+                warn!(%from, %reason, "a host was not admitted");
             }
         })?;
         let name = request.name.clone();
@@ -128,7 +128,7 @@ impl Node {
             })
         };
         let enrolled = self.with_authorities(issue).await?;
-        info!(name, %from, "issued a certificate to an invited host");
+        info!(name, %from, "an invited host got its certificate");
         Ok(enrolled)
     }
 

@@ -19,7 +19,7 @@ impl Node {
             return Err(
                 AdminError::new(ErrorCode::Conflict, format!("expected_users: {message}"))
                     .with_fix(format!(
-                        "use at least {}, or remove users first",
+                        "specify at least {}, or remove users first",
                         Size::covering(present)
                     )),
             );
@@ -33,7 +33,7 @@ impl Node {
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
                 ErrorCode::Conflict,
-                "expected_users: the queues hold more data than this size allows",
+                "expected_users: the queues hold more data than is allowed for that number of users",
             )
             .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
             error => self.level_failure(error, Level::V0_4),

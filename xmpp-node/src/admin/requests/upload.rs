@@ -42,7 +42,7 @@ impl Node {
                 let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
                 let mut error = self.level_failure(refused, Level::V0_4);
                 error.message = format!(
-                    "upload.bucket: cannot use a prefix or a CA: {}",
+                    "upload.bucket: a prefix or a CA cannot be used yet: {}",
                     error.message
                 );
                 return Err(error);

@@ -84,7 +84,7 @@ impl Directory {
             }
             Err(fault) => {
                 if status.fault.is_none() {
-                    warn!(domain = self.domain, %fault, fix = fault.fix, "cannot synchronize users with the directory");
+                    warn!(domain = self.domain, %fault, fix = fault.fix, "cannot compare the directory with the users");
                 }
                 status.fault = Some(fault);
             }

@@ -114,7 +114,7 @@ impl Users<'_> {
             };
             self.propose(command.into(), UpdateError::TooManyUsers)
                 .await?;
-            info!(%user, "added a user from the directory");
+            info!(%user, "admitted a user of the directory");
         }
         match self.groups(person).filter(|it| *it != membership) {
             Some(new) => {
@@ -148,7 +148,7 @@ impl Users<'_> {
                 UpdateError::Undecided,
             )
             .await?;
-            info!(%user, "disabled a user who is no longer in the directory");
+            info!(%user, "disabled a user that has left the directory");
         }
         if !membership.groups.is_empty() {
             self.propose(

@@ -58,7 +58,7 @@ pub(super) fn first_lines(
     sealing_key(&contents)?;
     if contents.increment.as_ref().is_some_and(|it| it.continues) {
         return Err(invalid(
-            "it is incremental, and needs the backups before it",
+            "it is incremental, and requires the earlier backups of its chain",
         ));
     }
     Ok((database, contents))

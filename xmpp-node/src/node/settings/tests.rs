@@ -424,7 +424,7 @@ fn each_bad_certificate_is_refused_with_its_key_and_reason() {
                 )
             },
             "peer.certificate",
-            "is not accepted by the CA",
+            "cannot be verified with the CA",
         ),
     ];
     for (spoil, key, reason) in table {

@@ -179,7 +179,7 @@ fn check_client(
         let origin: String = origin.unwrap_or_default().chars().take(253).collect();
         let detail = format!("the origin {origin:?} is not in clients.websocket_origins");
         context.refuse(ClientRefusalCause::Origin, source, &detail);
-        let reason = "web pages of this origin may not connect: clients.websocket_origins names those that may";
+        let reason = "this origin is not allowed: it is not listed in clients.websocket_origins";
         return Err((StatusCode::FORBIDDEN, reason));
     }
     Ok(source)

@@ -48,10 +48,10 @@ enum Remedy {
 impl Troubles {
     fn remedy(&self, times: &Times) -> Option<Remedy> {
         if self.unanswered >= times.stall {
-            Some(Remedy::StepDown("a quorum of members does not respond"))
+            Some(Remedy::StepDown("too few members respond to form a quorum"))
         } else if self.uncommitted >= 2 * times.stall {
             Some(Remedy::StepDown(
-                "a quorum of members does not write its log entries",
+                "too few members write the log entries to form a quorum",
             ))
         } else if self.unreached >= 2 * times.silence {
             Some(Remedy::HandOver(

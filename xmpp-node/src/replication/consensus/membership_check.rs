@@ -289,7 +289,7 @@ impl Consensus {
     /// Takes an answer into account. The member that gave it may know less at the next question, or be gone.
     fn hear(&self, id: u64, name: &str, answer: &Answer) {
         if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
-            self.runs.condemn(&format!("{name} reports that {how}"));
+            self.runs.condemn(&format!("{name} knows that {how}"));
         }
         self.record_report(id, &answer.said);
         for (id, said) in &answer.others {

@@ -205,7 +205,7 @@ impl PeerMaterial {
         if let Trusted::Ca(roots) = &trusted {
             verify_chain(&key, roots, usage).map_err(|error| {
                 fault(format!(
-                    "is not accepted by the CA in {}: {error}",
+                    "cannot be verified with the CA in {}: {error}",
                     file.display()
                 ))
             })?;

@@ -74,7 +74,8 @@ impl Pins {
             }
         }
         if !names.is_empty() && roots.is_empty() {
-            let reason = "holds no CA certificate that could have issued for these names";
+            let reason =
+                "requires a CA in the trust bundle, but the bundle contains no CA certificate";
             return Err(fault(keys.1, reason.to_owned()));
         }
         let name = |name: &String| {

@@ -47,11 +47,11 @@ fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
     let (domain, now) = (&tls.files.component.domain, jiff::Timestamp::now());
     let renewed = authorities::renew(tls.ca_dir()?, domain, now);
     if matches!(renewed, Ok(true)) {
-        tracing::info!("renewed the certificate for client connections");
+        tracing::info!("the certificate for clients was renewed");
     }
     let fault = format!("{:#}", renewed.err()?);
     if known.as_ref() != Some(&fault) {
-        tracing::warn!(%fault, "cannot renew the certificate for client connections");
+        tracing::warn!(%fault, "the certificate for clients cannot be renewed");
     }
     Some(fault)
 }
@@ -75,7 +75,7 @@ fn note(outcome: Result<bool, Vec<Fault>>, known: Option<Vec<Fault>>) -> Option<
         Err(faults) => {
             if known.as_ref() != Some(&faults) {
                 for fault in &faults {
-                    tracing::warn!(%fault, "cannot reload the certificates; the previous certificates remain in use");
+                    tracing::warn!(%fault, "certificates not reloaded, the old ones stay in force");
                 }
             }
             Some(faults)

@@ -29,7 +29,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         a.button href="/abuse/rooms" { "Destroy rooms by creator" }
     };
     let top = html! {
-        p.sub { "Recent CPU time has the most weight: the value halves every five minutes." }
+        p.sub { "CPU time reflects recent usage. Older usage counts half as much every five minutes." }
         (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "No resource usage has been recorded yet."))
     };
     let main = html! {

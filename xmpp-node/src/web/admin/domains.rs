@@ -209,7 +209,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
                 ". Removing the domain also erases its users and all their data. This cannot be undone."
             }
             (erased)
-            (form.field(Kind::Name, "confirm", "Type the name of the domain to remove its users", "", ""))
+            (form.field(Kind::Name, "confirm", "Type the domain name to confirm", "", ""))
         }
     };
     admin.dialog(

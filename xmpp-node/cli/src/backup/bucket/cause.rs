@@ -80,7 +80,7 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
 
 /// The store was reached, and does not go on.
 pub(super) fn silent(origin: &str) -> Failure {
-    Failure::refused(format!("{origin} does not answer in time"), CHECK_URL)
+    Failure::refused(format!("{origin} did not respond in time"), CHECK_URL)
 }
 
 /// The cause, and what helps.

@@ -119,7 +119,7 @@ impl<'a> Job<'a> {
         let made = contents.label.made;
         let ahead = (made > dated::horizon(now)).then(|| Warning {
             problem: format!(
-                "the node dated this backup {} UTC, which is in the future: this machine's time is {} UTC",
+                "the node's clock gave this backup the timestamp {} UTC, which is in the future: this machine's time is {} UTC",
                 made.shown(),
                 now.shown()
             ),
@@ -137,7 +137,7 @@ impl<'a> Job<'a> {
             (Some(Err(Restart::Ordinary(why))), _) => Some(why.clone()),
             (Some(Err(Restart::Broken(broken))), _) => {
                 shown.warnings.push(Warning {
-                    problem: format!("the previous backup cannot be continued: {}", broken.problem()),
+                    problem: format!("the previous backup cannot be used as a parent: {}", broken.problem()),
                     fix: "run `xmpp backup verify` on the directory or bucket to see which older backups are affected".to_owned(),
                 });
                 Some("the previous chain is broken".to_owned())

@@ -101,7 +101,7 @@ mod tests {
     fn what_is_hardly_a_password_raises_a_doubt() {
         let long = "x".repeat(30);
         for (name, password, word) in [
-            ("jid", "Pass", "heading"),
+            ("jid", "Pass", "header"),
             ("romeo", " horse", "space"),
             ("romeo", "horse\u{a0}", "space"),
             ("romeo", "\"horse\"", "quotation"),

@@ -147,11 +147,11 @@ pub(super) fn complete(
         ..Rows::default()
     };
     let outcome = match answer(router, request, &mut rows) {
-        Err(refusal) => refusal.answer(request),
+        Err(refusal) => refusal.answer(router.level(), request),
         Ok(payload) if !rows.is_incomplete => Outcome::Result(payload),
         Ok(_) => match (rows.query(), read) {
             (query, Some((asked, answer))) if *asked == query => match answer {
-                Ok(_) | Err(Failure::NotFound) => lost(request),
+                Ok(_) | Err(Failure::NotFound) => lost(router, request),
                 Err(failure) => Outcome::Error((*failure).into()),
             },
             (query, _) => return Some(Completion::Needs(query)),
@@ -162,10 +162,10 @@ pub(super) fn complete(
     reply(request, outcome, event).map(Completion::Ready)
 }
 
-fn lost(request: &RoutedStanza) -> Outcome {
+fn lost(router: &Router, request: &RoutedStanza) -> Outcome {
     PepError::new(StanzaCondition::ItemNotFound)
         .with_text("the store has lost this item; its owner must publish it again")
-        .answer(request)
+        .answer(router.level(), request)
 }
 
 fn attempt(
@@ -181,7 +181,7 @@ fn attempt(
     };
     let payload = match answer(cx, request, &mut rows) {
         Ok(payload) => payload,
-        Err(refusal) => return refusal.answer(request),
+        Err(refusal) => return refusal.answer(cx.level(), request),
     };
     let missing = rows
         .needed
@@ -195,7 +195,7 @@ fn attempt(
         return Outcome::Result(payload);
     }
     match rows.query() {
-        query if asked == Some(&query) => lost(request),
+        query if asked == Some(&query) => lost(cx, request),
         query => store::look_up(cx, session, request, query),
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
-use crate::router::Effects;
+use crate::router::{Effects, Level};
 use crate::stanza::RoutedStanza;
 use crate::xml::element;
 
@@ -78,7 +78,7 @@ impl PepError {
         self.with("precondition-not-met")
     }
 
-    pub(super) fn answer(self, request: &RoutedStanza) -> Outcome {
+    pub(super) fn answer(self, level: Level, request: &RoutedStanza) -> Outcome {
         if self.condition == StanzaCondition::ResourceConstraint
             && self.text.is_none()
             && self.detail.is_none()
@@ -88,8 +88,8 @@ impl PepError {
         let detail = self
             .detail
             .map(|(name, feature)| element(name).ns(ERRORS).attr_if("feature", feature).empty());
-        let error =
-            request.error_reply_with(self.condition, self.text, &detail.unwrap_or_default());
+        let text = self.text.map(|it| super::wording::shown(level, it));
+        let error = request.error_reply_with(self.condition, text, &detail.unwrap_or_default());
         error.map_or(
             Outcome::Discarded,
             match self.condition {

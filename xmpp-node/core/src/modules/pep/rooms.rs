@@ -47,7 +47,7 @@ pub(super) fn ask_room(
         (_, Some(("vCard", _))) => Err(StanzaCondition::Forbidden.into()),
         _ => Err(PepError::new(StanzaCondition::BadRequest)),
     };
-    done.unwrap_or_else(|refusal| refusal.answer(stanza))
+    done.unwrap_or_else(|refusal| refusal.answer(cx.level(), stanza))
 }
 
 /// Answers a request for the vCard or the avatar of an occupant who is a user. Other nodes, such as keys, would tell who that is.

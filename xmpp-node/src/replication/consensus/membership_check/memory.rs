@@ -51,18 +51,18 @@ impl Memory {
     ) -> Option<String> {
         let ended = |at: LogPosition| {
             format!(
-                "this node's log once reached entry {}, but now ends at {}",
+                "its log held entry {}, and ends at {}",
                 at.index, self.last.index
             )
         };
         let later = |run: u64| {
             format!(
-                "this node was already started as run {run}, but its data directory is at run {}",
+                "run {run} of this node came before the current one, which is run {}",
                 self.run
             )
         };
         if answer.twin {
-            return Some("another process is running as the same member".to_owned());
+            return Some("another process runs as the same member".to_owned());
         }
         if answer.logged == Some(LEFT_BEHIND) {
             return Some("the cluster was recovered without this node".to_owned());

@@ -185,7 +185,7 @@ fn names_without_a_ca_in_the_bundle_and_a_bundle_of_rubbish_are_named_by_their_k
     };
     let (key, reason) = fault(&["xmpp1.example.test"]);
     assert_eq!(key, "peer.trust_names");
-    assert!(reason.contains("holds no CA certificate"), "{reason}");
+    assert!(reason.contains("contains no CA certificate"), "{reason}");
     let rubbish = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
     pki.write("trust.pem", rubbish);
     let (key, reason) = fault(&[]);

@@ -71,7 +71,7 @@ async fn password(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "password");
     }
     let fields = html! {
-        @if user.directory { p.note { "This user comes from a directory. A local password works only if the domain allows password login, and only until the user is next verified against the directory. For a lost device, use \"Lock out devices\"." } }
+        @if user.directory { p.note { "This user comes from a directory. A password that you set here stops working the next time the directory verifies the user. The domain must also allow password login. For a lost device, use \"Lock out devices\"." } }
         (form.secret_twice("password", "New password", "Connected devices stay connected. For a lost device, use \"Lock out devices\"."))
     };
     dialog(

@@ -351,3 +351,23 @@ fn a_deferred_answer_has_the_item_and_the_access_of_its_delivery() {
     world.manage("set", &format!("<configure node='n'>{closed}</configure>"));
     assert_eq!(delivered(&world), "item-not-found");
 }
+
+#[test]
+fn errors_keep_their_released_texts_below_level_6() {
+    for (level, text) in [
+        (Level::V0_3, "the most items must be a number"),
+        (Level::V0_4, "max_items must be a number"),
+    ] {
+        let mut world = World::of(Place::new().at_level(level));
+        world.publish("n", "a", "<a xmlns='a'/>", &[]);
+        let request =
+            format!("<pubsub xmlns='{PUBSUB}'><items node='n' max_items='many'/></pubsub>");
+        let id = world.ask("ann", "get", ANN, &request);
+        world.serve();
+        let mut got = world.got("ann").into_iter();
+        let answer = got.find(|it| it.id().as_deref() == Some(id.as_str()));
+        let answer = answer.expect("an answer");
+        let error = answer.children().next().expect("an error").whole;
+        assert!(error.contains(&format!(">{text}</text>")), "{error}");
+    }
+}
