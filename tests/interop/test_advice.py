@@ -54,7 +54,7 @@ def test_forms_warn_about_objects_that_the_manifest_may_define(harness: Harness)
         (node,) = cluster.nodes
         node.environment = {**node.environment, "XMPP_MANAGED_BY": "XmppCluster chat/xmpp"}
         node.start()
-        node.ask("initialize", {})
+        node.ask("initialize", {"cluster_id": "managed"})
         cluster.settled()
         node.user("ann", "a password")
         node.xmpp("domain", "add", "other.test")
