@@ -38,6 +38,7 @@ async def test_the_end_of_a_temporary_room_takes_no_snapshot_and_is_scrubbed_wit
             return any(b"wherefore" in it.read_bytes() for it in (*data.glob("log/*.seg"), *data.glob("snapshots/state.snapshot")))
 
         node.xmpp("chat", "enable")
+        node.xmpp("room", "serve")
         node.user("ann", "secret")
         ann, room = await Stream.user(node, f"ann@{node.domain}", "secret"), f"den@conference.{node.domain}"
         ann.send(f"<presence to='{room}/ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>")

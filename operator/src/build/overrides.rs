@@ -7,7 +7,7 @@ use xmpp_node_api::config::Config;
 use crate::cluster::Cluster;
 
 /// Sections and keys that other objects of the cluster must agree with, each with what to do in its place.
-const OWNED: [(&str, &str); 20] = [
+const OWNED: [(&str, &str); 19] = [
     ("node", "see spec.storage"),
     ("xmpp", "see spec.domain and spec.expose"),
     ("component.listen", "see spec.expose"),
@@ -28,7 +28,6 @@ const OWNED: [(&str, &str); 20] = [
     ("peer", "remove it"),
     ("admin", "remove it"),
     ("metrics", "remove it"),
-    ("cluster.expected_users", "see spec.expectedUsers"),
     ("cluster.id", "remove it"),
     ("cluster.seeds", "remove it"),
 ];

@@ -18,6 +18,7 @@ mod mishaps;
 mod server;
 #[cfg(target_os = "linux")]
 mod settings;
+#[cfg(target_os = "linux")]
 mod size;
 mod trust;
 mod volumes;

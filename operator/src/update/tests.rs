@@ -199,6 +199,7 @@ fn the_hash_of_a_spec_lasts() {
         let mut spec = cluster(which).spec;
         // The hashes are of the time before these fields.
         (spec.pod_template, spec.config, spec.jitsi, spec.web) = (None, None, None, None);
+        spec.expected_users = None;
         // The example has this port only for its chat.
         if let Some(clients) = &mut spec.clients {
             clients.web_socket = None;

@@ -422,11 +422,6 @@ pub struct Cluster {
     /// invite hosts and to renew the certificate that it presents to clients. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_dir: Option<PathBuf>,
-    /// The [expected number of users](../how-to/capacity.md#expected-users), from which the default limits and budgets
-    /// follow. The value is read when the cluster is initialised; `xmpp cluster limits` changes it later. Default 10 000;
-    /// 1 to 1 000 000.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expected_users: Option<u32>,
 }
 
 const fn any(port: u16) -> SocketAddr {

@@ -78,7 +78,7 @@ pub use apply::{ApplyEvent, Refusal};
 pub use bridges::shared::MAX_CONNECTIONS;
 pub use bridges::{Bridge, BridgeLimits, SealedSecret};
 pub use checksum::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap};
-pub(crate) use checksum::{Shared, checksum, checksum_numbers};
+pub(crate) use checksum::{LargeMap, Shared, checksum, checksum_numbers};
 pub use configure::ConfigureError;
 pub(crate) use digest::Digest;
 pub use dispatch::ModuleCommand;

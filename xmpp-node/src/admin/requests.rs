@@ -91,7 +91,7 @@ impl Node {
         dispatch! { request:
             Status {} => {
                 let _ = timeout(contact.silence(), self.consensus.ask_unhealthy()).await;
-                self.status()
+                self.status_in_background().await
             },
             MayRestart { name } => {
                 let id = self.member(&Named::Name(name.clone()))?;
@@ -281,7 +281,6 @@ impl Node {
         if !self.consensus.members().is_empty() {
             return Err(failure(self, ConsensusError::AlreadyInitialized));
         }
-        self.check_first_size()?;
         let key = match self.streams.sealing.load_full() {
             Some(key) => SealingKey::new(key.expose()),
             None => SealingKey::generate(),
@@ -294,8 +293,7 @@ impl Node {
         self.consensus
             .initialize(cluster_id, domain, limits)
             .await
-            .map_err(|error| failure(self, error))?;
-        self.set_first_size().await
+            .map_err(|error| failure(self, error))
     }
 
     async fn reach(&self, addresses: &[HostPort]) -> Result<(), AdminError> {

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use xmpp_core::modules::sizing::Size;
 use xmpp_core::router::Limits;
 use xmpp_node_api::admin::{DomainStatus, Reloaded};
 use xmpp_node_api::config::Config;
@@ -70,11 +69,9 @@ impl Node {
     fn overridden_in(&self, file: &FileKeys) -> Vec<OverriddenKey> {
         let limits = {
             let router = self.streams.applied.router();
-            (!router.cluster().is_empty()).then(|| (router.limits(), router.size()))
+            (!router.cluster().is_empty()).then(|| router.limits())
         };
-        limits.map_or_else(Vec::new, |(limits, size)| {
-            file.overridden(limits, size, &self.list_domains())
-        })
+        limits.map_or_else(Vec::new, |it| file.overridden(it, &self.list_domains()))
     }
 }
 
@@ -95,12 +92,7 @@ impl FileKeys {
         Some(Self { config, named })
     }
 
-    fn overridden(
-        &self,
-        limits: Limits,
-        size: Size,
-        domains: &[DomainStatus],
-    ) -> Vec<OverriddenKey> {
+    fn overridden(&self, limits: Limits, domains: &[DomainStatus]) -> Vec<OverriddenKey> {
         let mut found = Vec::new();
         let mut add = |key: &str, file: &dyn ToString, cluster: &dyn ToString, fix: String| {
             found.extend(self.named.contains(key).then(|| OverriddenKey {
@@ -118,15 +110,6 @@ impl FileKeys {
                 &cluster,
                 format!("xmpp cluster limits --{option} {file}"),
             );
-        }
-        if let Some(file) = self
-            .config
-            .cluster
-            .expected_users
-            .filter(|it| u64::from(*it) != size.users())
-        {
-            let fix = format!("xmpp cluster limits --expected-users {file}");
-            add("cluster.expected_users", &file, &size.users(), fix);
         }
         let Some(first) = domains.iter().find(|it| it.first) else {
             return found;
@@ -215,12 +198,6 @@ mod tests {
                 "",
             ),
             ("", vec![first(true, false, Some(5))], ""),
-            ("[cluster]\nexpected_users = 10000", vec![], ""),
-            (
-                "[cluster]\nexpected_users = 7",
-                vec![],
-                "cluster.expected_users",
-            ),
             (token, vec![first(false, false, None)], "clients.token"),
             (token, vec![first(false, true, None)], ""),
             (
@@ -240,7 +217,7 @@ mod tests {
             ),
         ] {
             let file = FileKeys::parse(&format!("{REQUIRED}{text}")).expect(text);
-            let found = file.overridden(Limits::default(), Size::new(None), &domains);
+            let found = file.overridden(Limits::default(), &domains);
             let found: Vec<&str> = found.iter().map(|it| it.key.as_str()).collect();
             assert_eq!(found.join(" "), keys, "{text}");
         }

@@ -49,7 +49,7 @@ pub struct Settings {
     pub sealing_key: Option<SealingKey>,
     /// Bounds.
     pub limits: Limits,
-    /// The keys that decide the size of the cluster, or override what follows from it.
+    /// The keys that override what follows from the size of the cluster.
     pub size: SizeKeys,
     /// Timeouts.
     pub timing: Timing,
@@ -243,10 +243,7 @@ impl Settings {
                 seeds: config.cluster.seeds,
                 sealing_key,
                 limits: config.limits,
-                size: SizeKeys {
-                    expected_users: config.cluster.expected_users,
-                    ..SizeKeys::default()
-                },
+                size: SizeKeys::default(),
                 timing: config.timing,
                 tls: Arc::new(tls),
                 web,

@@ -40,7 +40,7 @@ impl Node {
             expected_users: sizing::expected_users(&router),
             users: router.lasting_users() as u64,
             max_users: self.streams.domains.max_users(&router).into(),
-            max_rooms: router.size().rooms() as u64,
+            max_rooms: router.size().max_rooms() as u64,
             max_connections: admission_bounds(&self.sized_limits(&router)).connections as u64,
             memory_bytes,
         })
@@ -52,7 +52,7 @@ impl Node {
         for (name, value) in [
             ("expected_users", router.size().users()),
             ("users", self.streams.domains.max_users(router).into()),
-            ("rooms", router.size().rooms() as u64),
+            ("rooms", router.size().max_rooms() as u64),
             ("connections", limits.connections as u64),
             (
                 "connections_per_address",

@@ -110,12 +110,32 @@ impl Node {
         self.status_with(Router::digest)
     }
 
+    /// The status. In a large cluster, another thread computes the digest from a clone of the state, so that stanzas do not wait.
+    pub(crate) async fn status_in_background(&self) -> NodeStatus {
+        /// Up to this number of users and sessions, a digest costs less than a clone and a thread.
+        const SMALL: usize = 500;
+        let mut large = None;
+        let mut status = self.status_with(|router| {
+            if router.user_count() + router.sessions().len() <= SMALL {
+                return router.digest();
+            }
+            large = Some(router.clone());
+            String::new()
+        });
+        let Some(router) = large else { return status };
+        let Ok(digest) = tokio::task::spawn_blocking(move || router.digest()).await else {
+            return self.status();
+        };
+        status.digest = digest;
+        status
+    }
+
     /// The status with an empty digest, for callers that do not show it. A digest reads all sessions and rooms.
     pub(crate) fn status_without_digest(&self) -> NodeStatus {
         self.status_with(|_| String::new())
     }
 
-    fn status_with(&self, digest: fn(&Router) -> String) -> NodeStatus {
+    fn status_with(&self, digest: impl FnOnce(&Router) -> String) -> NodeStatus {
         let members = self.consensus.members();
         let voters = self.consensus.voters();
         let role_and_leader = self.role_and_leader();

@@ -451,7 +451,7 @@ async fn in_config() {
     builds!(Web { listen: Option<std::net::SocketAddr>, certificate: Option<std::path::PathBuf>, key:
         Option<std::path::PathBuf>, passwords: Option<std::path::PathBuf> });
     implements!(Cluster: Clone + Debug + Default + PartialEq + Eq + Serialize + DeserializeOwned + Send);
-    reads!(Cluster { id: Option<String>, seeds: Vec<xmpp_node_api::address::HostPort>, sealing_key:
+    builds!(Cluster { id: Option<String>, seeds: Vec<xmpp_node_api::address::HostPort>, sealing_key:
         Option<std::path::PathBuf>, ca_dir: Option<std::path::PathBuf> });
     is!(RelayKind::as_str(any::<RelayKind>()) => &'static str);
     is!(Transport::as_str(any::<Transport>()) => &'static str);

@@ -160,10 +160,6 @@ impl Config {
             "cluster.id",
             self.cluster.id.as_deref().and_then(cluster_id_fault),
         );
-        note(
-            "cluster.expected_users",
-            self.cluster.expected_users.and_then(expected_users_fault),
-        );
         let many = self.xmpp.also_at.len() > MAX_ADDRESSES;
         note(
             "xmpp.also_at",

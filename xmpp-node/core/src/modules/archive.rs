@@ -45,7 +45,7 @@ use crate::module::{
 };
 use crate::ns::MODERATE;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level, Router,
+    ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, LargeMap, Level, Router,
     SessionId, Shared, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -94,7 +94,7 @@ pub(crate) struct Archives {
     settings: Settings,
     /// When old messages are erased next.
     expiry: u64,
-    rooms: Shared<ChecksummedMap<String, RoomArchive>>,
+    rooms: LargeMap<String, RoomArchive>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -224,7 +224,7 @@ impl Module for Archive {
             }
             Event::Room(room, RoomEvent::Ended) => {
                 if let Some(collection) = of_room(cx, room) {
-                    cx.change_state(THIS, |it| it.rooms.to_mut().remove(room.as_str()));
+                    cx.change_state(THIS, |it| it.rooms.remove(room.as_str()));
                     store::append(cx, Change::EraseAll(collection));
                 }
             }

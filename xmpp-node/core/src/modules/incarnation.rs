@@ -1,19 +1,25 @@
 //! Separates a user from former users of the same name, and records what an administrator has last erased, so that nodes scrub
 //! their logs at once. That costs a snapshot, so no action of a user may request it.
 //!
+//! A removed user's roster does not show whose rosters grant it something, so a [`Sweep`] searches all of them in the background.
+//!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
+
+use std::mem::take;
 
 use serde::{Deserialize, Serialize};
 
 use super::{roster, store};
-use crate::jid::BareJid;
-use crate::module::{Module, NoCommand, Stored};
-use crate::router::{Effects, Level, Router, checksum_numbers};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Event, Module, NoCommand, Stored};
+use crate::router::{Effects, LargeMap, Level, Router, checksum, checksum_numbers};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Incarnations(());
 
 const THIS: Incarnations = Incarnations(());
+/// The number of rosters that one command visits.
+const BATCH_SIZE: usize = 1024;
 
 /// Higher than that of every former user of the same name. It is 0 for a user who was created below level 6.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,13 +32,31 @@ pub(crate) struct Removal {
     index: u64,
     /// The last record of the journal at that time.
     record: u64,
+    sweep: Sweep,
 }
 
-/// The index of the entry by which an administrator has last erased data, once the journal has none of those rows; otherwise 0.
+/// The removed users that rosters may still grant something to, by their bare JIDs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Sweep {
+    /// Those that the current pass over all rosters searches for.
+    current: LargeMap<String, ()>,
+    /// The bare JID of the last owner that this pass has visited.
+    cursor: String,
+    /// Those that were removed after this pass began.
+    next: LargeMap<String, ()>,
+}
+
+impl Sweep {
+    fn is_idle(&self) -> bool {
+        self.current.is_empty() && self.next.is_empty()
+    }
+}
+
+/// The index of the entry by which an administrator has last erased data, once the state has none of that data; otherwise 0.
 #[must_use]
 pub fn removed_at(router: &Router) -> u64 {
     let removal = router.state(THIS);
-    match store::journal(router).trimmed() >= removal.record {
+    match store::journal(router).trimmed() >= removal.record && removal.sweep.is_idle() {
         true => removal.index,
         false => 0,
     }
@@ -46,17 +70,65 @@ pub(super) fn of(router: &Router, address: &str) -> u32 {
 
 /// A user was created. `removed_generation` is the highest generation of credentials that a removed user had.
 pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation: u32) {
-    if cx.level() >= Incarnations::SINCE {
-        cx.change_user(THIS, user, |it| it.0 = removed_generation);
+    if cx.level() < Incarnations::SINCE {
+        return;
+    }
+    cx.change_user(THIS, user, |it| it.0 = removed_generation);
+    let was_pending = cx.change_state(THIS, |Removal { sweep, .. }| {
+        let name = user.as_str();
+        sweep.current.remove(name).or(sweep.next.remove(name))
+    });
+    // The new user must not inherit what the sweep has not reached yet.
+    if was_pending.is_some() {
+        let mut removed = LargeMap::default();
+        removed.insert(user.to_string(), ());
+        revoke_grants(cx, &removed, "", usize::MAX);
     }
 }
 
 /// A user was removed, and all modules have cleaned up.
 pub(crate) fn end(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    if cx.level() >= Incarnations::SINCE {
-        roster::revoke_grants(cx, user.as_str());
-        request_scrubbing(cx);
+    if cx.level() < Incarnations::SINCE {
+        return;
     }
+    let was_idle = cx.state(THIS).sweep.is_idle();
+    cx.change_state(THIS, |it| it.sweep.next.insert(user.to_string(), ()));
+    if was_idle {
+        advance_sweep(cx);
+    }
+    request_scrubbing(cx);
+}
+
+/// Visits the next [`BATCH_SIZE`] rosters.
+fn advance_sweep(cx: &mut Effects<'_>) {
+    let (removed, cursor) = cx.change_state(THIS, |Removal { sweep, .. }| {
+        let cursor = take(&mut sweep.cursor);
+        match sweep.current.is_empty() {
+            true => (take(&mut sweep.next), String::new()),
+            false => (take(&mut sweep.current), cursor),
+        }
+    });
+    if let Some(cursor) = revoke_grants(cx, &removed, &cursor, BATCH_SIZE) {
+        cx.change_state(THIS, |Removal { sweep, .. }| {
+            (sweep.current, sweep.cursor) = (removed, cursor);
+        });
+    }
+}
+
+/// Visits the rosters of up to `count` users after a bare JID. Returns the last of them if more may follow.
+fn revoke_grants(
+    cx: &mut Effects<'_>,
+    removed: &LargeMap<String, ()>,
+    after: &str,
+    count: usize,
+) -> Option<String> {
+    let owners = cx.users_after(after).take(count);
+    let owners: Vec<Jid> = owners.map(|(owner, _)| owner.to_jid()).collect();
+    cx.add_work(owners.len());
+    for owner in owners.iter().filter_map(Jid::entity) {
+        roster::revoke_grants(cx, owner, removed);
+    }
+    owners.get(count - 1).map(|it| it.as_str().to_owned())
 }
 
 /// Makes the nodes remove from their logs what this command of an administrator has erased.
@@ -65,7 +137,7 @@ pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
         return;
     }
     let (index, record) = (cx.position().0, store::journal(cx).last());
-    cx.change_state(THIS, |it| *it = Removal { index, record });
+    cx.change_state(THIS, |it| (it.index, it.record) = (index, record));
 }
 
 impl Module for Incarnations {
@@ -75,6 +147,16 @@ impl Module for Incarnations {
     type User = Incarnation;
     type Session = ();
     type Command = NoCommand;
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if matches!(event, Event::Tick) && !cx.state(THIS).sweep.is_idle() {
+            advance_sweep(cx);
+        }
+    }
+
+    fn deadline(removal: &Removal) -> Option<u64> {
+        (!removal.sweep.is_idle()).then_some(0)
+    }
 }
 
 impl Stored for Incarnation {
@@ -93,9 +175,16 @@ impl Stored for Removal {
     }
 
     fn checksum(&self) -> u64 {
+        let sweep = &self.sweep;
         match self.index {
             0 => 0,
-            index => checksum_numbers([index, self.record]),
+            index => checksum_numbers([
+                index,
+                self.record,
+                sweep.current.checksum(),
+                checksum(&sweep.cursor),
+                sweep.next.checksum(),
+            ]),
         }
     }
 }

@@ -52,7 +52,7 @@ use crate::module::{
     Access, Entity, Envelope, Event, Fact, Info, Iq, Module, Outcome, RoomIq, Stored, Target,
 };
 use crate::ns;
-use crate::router::{ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, Shared};
+use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router};
 use crate::stanza::Kind;
 use crate::tag::Child;
 use crate::xml::Xml;
@@ -79,9 +79,9 @@ pub enum Command {
 pub(crate) struct State {
     is_on: bool,
     /// The vCards of rooms, by their JIDs.
-    rooms: Shared<ChecksummedMap<String, rooms::Card>>,
+    rooms: LargeMap<String, rooms::Card>,
     /// `user/owner` for each user who has a subscription or an affiliation at a node of that owner.
-    named: Shared<ChecksummedMap<String, ()>>,
+    named: LargeMap<String, ()>,
 }
 
 impl Stored for State {

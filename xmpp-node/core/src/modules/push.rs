@@ -20,9 +20,7 @@ use self::registration::Registration;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
-use crate::router::{
-    ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, Shared, checksum_numbers,
-};
+use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
@@ -55,7 +53,7 @@ pub fn is_on(router: &Router) -> bool {
 pub(crate) struct Index {
     is_on: bool,
     /// The user of each registration, by its number. The id of a notification has that number, and so tells the app server no JID.
-    users: Shared<ChecksummedMap<u64, String>>,
+    users: LargeMap<u64, String>,
     last_number: u64,
     /// When to look at which registration again.
     due: BTreeSet<(u64, u64)>,
@@ -225,7 +223,7 @@ fn enable(cx: &mut Effects<'_>, user: BareJid<'_>, iq: &Iq<'_>) -> Result<(), St
     remove(cx, user, |it| Some(it.number) == oldest);
     cx.change_state(THIS, |it| {
         it.last_number = new.number;
-        it.users.to_mut().insert(new.number, user.to_string());
+        it.users.insert(new.number, user.to_string());
     });
     cx.change_user(THIS, user, |all| all.0.push(new));
     Ok(())
@@ -262,7 +260,7 @@ fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, is_removed: impl Fn(&Registra
 fn forget(cx: &mut Effects<'_>, registrations: &[Registration]) {
     for registration in registrations {
         cx.change_state(THIS, |index| {
-            index.users.to_mut().remove(&registration.number);
+            index.users.remove(&registration.number);
             if let Some(it) = registration.unconfirmed {
                 index.due.remove(&(it.time, registration.number));
             }

@@ -32,6 +32,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router};
+use crate::shared_map::SharedMap;
 use crate::user_list::LIST_BYTES;
 
 #[derive(Clone, Copy)]
@@ -112,24 +113,34 @@ impl Module for Rosters {
     }
 }
 
-/// Takes a removed user out of the groups of all rosters, which can open PEP nodes, and withdraws pre-approvals of its subscription.
-///
-/// Its own roster does not show who has granted these, so this costs one lookup for each user. Only administrators can cause it.
-pub(super) fn revoke_grants(cx: &mut Effects<'_>, removed: &str) {
-    let grants = |owner: &BareJid<'_>| {
-        let contact = cx.user_state(THIS, *owner).and_then(|it| it.flags(removed));
-        contact.is_some_and(|it| it.approved || it.has_groups)
+/// Takes `removed` users out of the groups in the roster of `owner`, which can open PEP nodes, and withdraws pre-approvals of their
+/// subscriptions.
+pub(super) fn revoke_grants(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    removed: &SharedMap<String, ()>,
+) {
+    let Some(roster) = cx.user_state(THIS, owner) else {
+        return;
     };
-    let owners = cx.users_after("").map(|(owner, _)| owner).filter(grants);
-    let owners: Vec<Jid> = owners.map(BareJid::to_jid).collect();
-    cx.add_work(cx.user_count());
-    for owner in owners.iter().filter_map(Jid::entity) {
+    let grants = |it: Flags| it.approved || it.has_groups;
+    // The shorter list is searched in the longer one.
+    let granted: Vec<String> = if removed.len() < roster.len() {
+        let names = removed.iter().map(|(jid, ())| jid);
+        let names = names.filter(|jid| roster.flags(jid).is_some_and(grants));
+        names.cloned().collect()
+    } else {
+        let contacts = roster.all_flags();
+        let contacts = contacts.filter(|(jid, it)| grants(*it) && removed.contains_key(*jid));
+        contacts.map(|(jid, _)| jid.to_owned()).collect()
+    };
+    for jid in granted {
         // Only a contact that grows can be refused.
-        let _ = change_contact(cx, owner, removed, |contact| {
+        let _ = change_contact(cx, owner, &jid, |contact| {
             (contact.approved, contact.groups) = (false, Vec::new());
             Effect::default()
         });
-        versions::push(cx, owner, removed);
+        versions::push(cx, owner, &jid);
     }
 }
 

@@ -14,8 +14,9 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Module, Stored};
 use crate::router::{
-    ConfigureError, Effects, Leases, Level, Party, Position, Router, Shared, Tally, first,
+    ConfigureError, Effects, Leases, Level, Party, Position, Router, Tally, first,
 };
+use crate::shared_map::SharedMap;
 
 /// In milliseconds.
 const DAY: u64 = 86_400_000;
@@ -34,7 +35,7 @@ pub(crate) struct Shares;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Usage {
     /// The creator of each room, unless that was an administrator.
-    pub(super) creators: Shared<BTreeMap<String, Party>>,
+    pub(super) creators: SharedMap<String, Party>,
     /// The number of rooms.
     pub(crate) rooms: Tally,
     pub(crate) queued: Leases<Position>,

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use siphasher::sip::SipHasher24;
 
+use crate::shared_map::SharedMap;
 use crate::stanza::RoutedStanza;
 
 /// A type that has a checksum.
@@ -282,6 +283,73 @@ where
     }
 }
 
+/// A [`ChecksummedMap`] for an index of all users or rooms, with the same checksum and encoding. A change after a snapshot copies
+/// only one shard of the [`SharedMap`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LargeMap<K, V> {
+    map: SharedMap<K, V>,
+    checksum: u64,
+}
+
+impl<K: ChecksumInput + Ord + Clone, V: ChecksumInput + Clone> LargeMap<K, V> {
+    pub(crate) const fn checksum(&self) -> u64 {
+        self.checksum
+    }
+
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
+        let old_checksum = self.map.get(&key).map_or(0, |old| checksum(&(&key, old)));
+        let change = checksum(&(&key, &value)).wrapping_sub(old_checksum);
+        self.checksum = self.checksum.wrapping_add(change);
+        self.map.insert(key, value)
+    }
+
+    pub(crate) fn remove<Q>(&mut self, key: &Q) -> Option<V>
+    where
+        K: std::borrow::Borrow<Q>,
+        Q: ChecksumInput + Ord + ?Sized,
+    {
+        let value = self.map.remove(key)?;
+        self.checksum = self.checksum.wrapping_sub(checksum(&(key, &value)));
+        Some(value)
+    }
+}
+
+impl<K, V> Default for LargeMap<K, V> {
+    fn default() -> Self {
+        Self {
+            map: SharedMap::default(),
+            checksum: 0,
+        }
+    }
+}
+
+impl<K, V> Deref for LargeMap<K, V> {
+    type Target = SharedMap<K, V>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.map
+    }
+}
+
+impl<K: Serialize, V: Serialize> Serialize for LargeMap<K, V> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.map.serialize(serializer)
+    }
+}
+
+impl<'de, K, V> Deserialize<'de> for LargeMap<K, V>
+where
+    K: Deserialize<'de> + ChecksumInput + Ord + Clone,
+    V: Deserialize<'de> + ChecksumInput + Clone,
+{
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let map = SharedMap::<K, V>::deserialize(deserializer)?;
+        let checksums = map.iter().map(|entry| checksum(&entry));
+        let checksum = checksums.fold(0, u64::wrapping_add);
+        Ok(Self { map, checksum })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -321,5 +389,23 @@ mod tests {
                 assert!(seen.insert(checksum_numbers(numbers)), "{at} {number}");
             }
         }
+    }
+
+    #[test]
+    fn a_large_map_has_the_checksum_and_the_encoding_of_a_checksummed_map() {
+        let mut large = LargeMap::<String, u64>::default();
+        let mut plain = ChecksummedMap::<String, u64>::default();
+        for value in 0..900 {
+            let key = (value * 7 % 400).to_string();
+            if value % 3 == 0 {
+                assert_eq!(large.remove(key.as_str()), plain.remove(key.as_str()));
+            } else {
+                assert_eq!(large.insert(key.clone(), value), plain.insert(key, value));
+            }
+            assert_eq!(large.checksum(), plain.checksum());
+        }
+        let bytes = postcard::to_stdvec(&plain).expect("encodable");
+        assert_eq!(postcard::to_stdvec(&large).expect("encodable"), bytes);
+        assert_eq!(postcard::from_bytes(&bytes), Ok(large));
     }
 }

@@ -20,8 +20,7 @@ use super::{
 };
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
-pub(super) use crate::modules::sizing::BUDGET_SHARE;
-use crate::modules::sizing::Size;
+use crate::modules::sizing::{BUDGET_SHARE, Size};
 use crate::modules::{each_module, sizing};
 use crate::stanza::RoutedStanza;
 

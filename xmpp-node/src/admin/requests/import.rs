@@ -170,8 +170,8 @@ impl Node {
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,
                 (Kind::User, ConfigureError::Full) => {
-                    "the cluster has the maximum number of users: raise clients.users, and \
-                     import again"
+                    "the cluster has the maximum number of users: raise the expected number of \
+                     users, or clients.users if it is set, and import again"
                 }
                 (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
                     return Err(again(
@@ -314,7 +314,7 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 const fn bounds(part: &Part) -> &'static str {
     match part {
         Part::Room(_) => {
-            "the cluster has the maximum of 10000 rooms, or the muc storage budget is exhausted \
+            "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }
         Part::Groups(_) => {

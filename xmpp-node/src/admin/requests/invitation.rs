@@ -110,7 +110,7 @@ impl Node {
         let name = request.name.clone();
         // The name of a member that is gone is free: a node that joins with it replaces that member.
         let is_taken = |peer: &PeerStatus| peer.name == name && peer.reachable;
-        if name == self.settings.name || self.status().peers.iter().any(is_taken) {
+        if name == self.settings.name || self.status_without_digest().peers.iter().any(is_taken) {
             let text = format!("a running member already has the name {name}");
             return Err(AdminError::new(ErrorCode::Conflict, text)
                 .with_fix("choose another name for this node with --name"));

@@ -86,7 +86,7 @@ impl Node {
             }
         };
         let (answers, ()) = join(others, own).await;
-        let mut status = self.status();
+        let mut status = self.status_without_digest();
         for (id, mut health) in answers {
             // A member that still applies old entries does not know yet what its store lacks.
             let store = health.as_mut().and_then(|it| it.store.as_mut());

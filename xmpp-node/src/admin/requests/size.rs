@@ -1,7 +1,7 @@
-//! The request `set_size`, and the size of a new cluster.
+//! The request `set_size`.
 
 use xmpp_core::modules::sizing::{ExpectedUsers, Size};
-use xmpp_core::router::{Command, ConfigureError, Level, LimitChange};
+use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
 
 use crate::node::Node;
@@ -26,7 +26,7 @@ impl Node {
         }
         // A cluster that is too large for its memory must be able to shrink in steps.
         if users.is_some() && (new.users() >= old.users() || old == Size::new(None)) {
-            self.require_memory("expected_users", new)?;
+            self.require_memory(new)?;
         }
         let command = ExpectedUsers(users).into();
         let done = self.configure_at_level(&command, Level::V0_4).await;
@@ -46,32 +46,8 @@ impl Node {
         self.cluster_limits()
     }
 
-    /// Refuses to create a cluster whose size in the configuration file does not fit this node.
-    pub(super) fn check_first_size(&self) -> Result<(), AdminError> {
-        let users = self.settings.size.expected_users;
-        users.map_or(Ok(()), |_| {
-            self.require_memory("cluster.expected_users", Size::new(users))
-        })
-    }
-
-    /// Gives a new cluster the size in the configuration file.
-    pub(super) async fn set_first_size(&self) -> Result<(), AdminError> {
-        let keys = self.settings.size;
-        if keys.expected_users.is_none() {
-            return Ok(());
-        }
-        self.set_size(keys.expected_users).await?;
-        // The file overrides the size, even with the default value.
-        let change = LimitChange {
-            state_bytes: keys.state_bytes.map(|it| it as u64),
-            ..LimitChange::default()
-        };
-        self.configure_cluster(&Command::SetLimits(Box::new(change)))
-            .await
-    }
-
     /// Refuses a size that does not fit the member with the least memory, among those that have reported theirs.
-    fn require_memory(&self, field: &str, size: Size) -> Result<(), AdminError> {
+    fn require_memory(&self, size: Size) -> Result<(), AdminError> {
         let others = self.consensus.members().into_iter();
         let others = others.filter(|(_, member)| member.name != self.settings.name);
         let others = others.filter_map(|(id, member)| {
@@ -84,7 +60,7 @@ impl Node {
         match size.memory_fault(memory, &format!("member {name}")) {
             Some(message) => Err(AdminError::new(
                 ErrorCode::Conflict,
-                format!("{field}: {message}"),
+                format!("expected_users: {message}"),
             )
             .with_fix("lower the expected number of users, or give each member more memory")),
             None => Ok(()),

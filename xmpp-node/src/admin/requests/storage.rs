@@ -13,7 +13,7 @@ impl Node {
     pub(super) async fn storage(&self) -> Result<Storage, AdminError> {
         let budgets = self.cluster_limits()?.budgets;
         let last_backup = self.read_last_backup().await;
-        let (status, upload) = (self.status(), self.chat().upload);
+        let (status, upload) = (self.status_without_digest(), self.chat().upload);
         let stores = status
             .stores()
             .map(|(name, store)| (name.to_owned(), store.clone()));

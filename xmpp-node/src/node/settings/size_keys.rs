@@ -1,10 +1,8 @@
-//! The keys of the configuration file that set the size of the cluster, or override a limit that follows from it.
+//! The keys of the configuration file that override a limit that follows from the size of the cluster.
 
 /// The values of these keys if the file has them. Without them, the cluster's size decides.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SizeKeys {
-    /// `cluster.expected_users`.
-    pub expected_users: Option<u32>,
     /// `clients.users`.
     pub users: Option<u32>,
     /// `limits.connections`.

@@ -101,7 +101,7 @@ fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection, ti
     let collection = collection.number;
     cx.change_state(THIS, |it| {
         let archive = RoomArchive { collection, time };
-        it.rooms.to_mut().insert(room.to_string(), archive)
+        it.rooms.insert(room.to_string(), archive)
     });
 }
 

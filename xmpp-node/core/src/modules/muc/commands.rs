@@ -154,7 +154,7 @@ pub(super) fn put_room(
         .and_then(Jid::entity)
         .ok_or(ConfigureError::Unknown)?;
     let mut after = match (find_room(cx, name), &change.expected) {
-        (None, None) if cx.state(THIS).len() >= cx.size().rooms() => {
+        (None, None) if cx.state(THIS).len() >= cx.size().max_rooms() => {
             return Err(ConfigureError::Full);
         }
         (None, None) => Room::default(),

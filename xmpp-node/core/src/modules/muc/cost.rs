@@ -95,7 +95,7 @@ impl Router {
             (
                 "rooms",
                 self.state(THIS).len() as u64,
-                self.size().rooms() as u64,
+                self.size().max_rooms() as u64,
             ),
             ("room_occupants", sizes.max().unwrap_or(0), OCCUPANTS.into()),
             (

@@ -96,8 +96,8 @@ pub(super) fn set_creator(cx: &mut Effects<'_>, room: BareJid<'_>, new: Party) {
         it.rooms.change(&old, (1, 0));
         it.rooms.change(&new, (0, 1));
         match new {
-            Party::Server => it.creators.to_mut().remove(room.as_str()),
-            new => it.creators.to_mut().insert(room.to_string(), new),
+            Party::Server => it.creators.remove(room.as_str()),
+            new => it.creators.insert(room.to_string(), new),
         };
     });
 }
@@ -191,7 +191,7 @@ pub(super) fn claim_room(
 ) -> Result<(), StanzaCondition> {
     let budget = Budget {
         used: cx.state(THIS).len() as u64,
-        limit: cx.size().rooms() as u64,
+        limit: cx.size().max_rooms() as u64,
     };
     let pool = Pool {
         name: "rooms",

@@ -123,7 +123,7 @@ pub(super) fn store_card(
             payload,
             hash,
         };
-        cx.change_state(THIS, |it| it.rooms.to_mut().insert(room.to_string(), card));
+        cx.change_state(THIS, |it| it.rooms.insert(room.to_string(), card));
     }
     if is_new {
         let status = element("x")
@@ -142,7 +142,7 @@ pub(super) fn store_card(
 
 fn erase(cx: &mut Effects<'_>, room: BareJid<'_>) -> Option<Card> {
     cx.state(THIS).rooms.get(room.as_str())?;
-    let card = cx.change_state(THIS, |it| it.rooms.to_mut().remove(room.as_str()))?;
+    let card = cx.change_state(THIS, |it| it.rooms.remove(room.as_str()))?;
     store::append(cx, Change::EraseAll(card.collection));
     Some(card)
 }

@@ -274,8 +274,8 @@ pub(super) fn index<'a>(
         .collect();
     for (key, is_named) in keys {
         cx.change_state(THIS, |it| match is_named {
-            true => it.named.to_mut().insert(key, ()),
-            false => it.named.to_mut().remove(&key),
+            true => it.named.insert(key, ()),
+            false => it.named.remove(&key),
         });
     }
 }
@@ -283,7 +283,7 @@ pub(super) fn index<'a>(
 /// The users at whose nodes a user has a subscription or an affiliation.
 pub(super) fn owners_naming(router: &Router, user: &str) -> Vec<String> {
     let prefix = format!("{user}/");
-    let keys = router.state(THIS).named.range(prefix.clone()..);
+    let keys = router.state(THIS).named.after(prefix.as_str());
     keys.map_while(|(key, ())| key.strip_prefix(&prefix))
         .map(String::from)
         .collect()

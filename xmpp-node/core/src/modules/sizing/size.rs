@@ -58,7 +58,7 @@ impl Size {
 
     /// The maximum number of rooms.
     #[must_use]
-    pub fn rooms(self) -> usize {
+    pub fn max_rooms(self) -> usize {
         self.users.max(MIN_COUNT) as usize
     }
 
@@ -211,7 +211,7 @@ mod tests {
         [
             size.max_users().into(),
             size.connections() as u64,
-            size.rooms() as u64,
+            size.max_rooms() as u64,
             size.state_bytes() / MIB,
             budget("roster"),
             budget("pep"),

@@ -1,6 +1,6 @@
 //! Quotas below level 5: each limit counts all stanzas of a queue, broadcasts may fill `state_bytes`, and modules share one budget.
 
-use crate::router::quota::{BUDGET_SHARE, Budget, fits_halves};
+use crate::router::quota::{Budget, fits_halves};
 use crate::router::{Item, Level, Limits, Router, Session, SessionId};
 
 pub(in crate::router) fn budget(router: &Router) -> Budget {
@@ -26,3 +26,6 @@ pub(in crate::router) fn has_space_for_broadcast(
     let fits = |it: &Session| fits_halves(it, &router.limits, it.queue.load(), cost, halves);
     router.session(to).is_some_and(fits) && router.has_space_in_state(to, new, true)
 }
+
+/// All modules together may use this part of `state_bytes`.
+const BUDGET_SHARE: u64 = 4;

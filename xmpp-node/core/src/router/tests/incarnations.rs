@@ -80,3 +80,49 @@ fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
         }
     }
 }
+
+#[test]
+fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
+    let put = |name| Command::PutUser {
+        name,
+        expected: 0,
+        sealed: b"sealed",
+        most: u32::MAX,
+    };
+    let mut place = contacts::Place::new();
+    place.harness.twins = None;
+    place.harness.router.level = Level::V0_4;
+    let names: Vec<String> = (0..1100).map(|it| format!("a{it}")).collect();
+    // They are in one entry, because the harness checks all users after each.
+    let commands: Vec<_> = names.iter().map(|it| put(it.as_str()).encode()).collect();
+    let (run, first) = (place.harness.at(1), place.harness.next_request(1));
+    let header = place.harness.header(1, first, 1100);
+    place.harness.requests.insert(run, first + 1099);
+    place.harness.chunk(header, &commands);
+    let is_swept = |it: &contacts::Place| incarnation::removed_at(&it.harness.router) > 0;
+    for name in ["a1", "a2", "a3"] {
+        let item = format!("<item jid='{name}@{DOMAIN}'><group>family</group></item>");
+        place.request(0, "set", &item);
+    }
+    place.heard(0);
+    for name in ["a1", "a2", "a3"] {
+        place.harness.propose(1, &Command::RemoveUser { name });
+    }
+    assert!(place.heard(0).is_empty() && !is_swept(&place));
+    // The pass for the second and third removal begins after that for the first.
+    for (command, revoked) in [
+        (put("a3"), Some("a3@")),
+        (Command::Tick, Some("a1@")),
+        (Command::Tick, None),
+        (Command::Tick, Some("a2@")),
+    ] {
+        assert_eq!(place.harness.router.deadline(), Some(0));
+        place.harness.propose(1, &command);
+        match (&place.heard(0)[..], revoked) {
+            ([], None) => {}
+            ([push], Some(jid)) => assert!(push.contains(jid) && !push.contains("family")),
+            other => panic!("{other:?}"),
+        }
+    }
+    assert!(is_swept(&place) && place.harness.router.deadline().is_none());
+}

@@ -42,7 +42,7 @@ impl Node {
                     .with_fix(format!("to change the room, run `xmpp room set {room}`")),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => conflict(
-                    "a limit is reached: 10000 rooms, 1000 affiliations per room, or the storage budget for rooms".to_owned(),
+                    "a limit is reached: the maximum number of rooms, 1000 affiliations per room, or the storage budget for rooms".to_owned(),
                 )
                 .with_fix("remove unused affiliations or rooms, or raise --expected-users or the budget with `xmpp cluster limits`"),
                 other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),

@@ -35,7 +35,7 @@ fn the_defaults_change_at_level_6_and_a_change_of_the_size_can_be_reverted() {
     let (default, digest) = (limits(&harness), harness.router.configuration_digest());
     assert_eq!(default, [256, 118, 235, 64]);
     assert_eq!(resize(&mut harness, Some(100_000)), [977, 1172, 2344, 244]);
-    assert_eq!(harness.router.size().rooms(), 100_000);
+    assert_eq!(harness.router.size().max_rooms(), 100_000);
     assert_eq!(resize(&mut harness, Some(10)), [256, 64, 64, 64]);
     assert_ne!(harness.router.configuration_digest(), digest);
     assert_eq!(resize(&mut harness, None), default);
