@@ -111,18 +111,18 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Chatter => (
             "Light chat traffic",
-            "Each client sends its partner on another node a message every five seconds.",
+            "Every five seconds, each client sends a message to a partner on another node.",
             &[],
         ),
         Part::Busy => (
             "Many busy clients",
-            "Each client sends its partner on another node the next message as soon as the last one has arrived. Clients without\n\
+            "Each client sends messages to a partner on another node, one at a time and without pauses. Clients without\n\
              XEP-0198 answer the pings with which this server confirms their deliveries.",
             &[],
         ),
         Part::Feed => (
             "One bridge writes to many clients",
-            "A bridge on the leader sends each client the next message as soon as the last one has arrived. The clients are on all nodes.",
+            "A bridge on the leader sends messages to clients on all nodes, with one message in flight per client.",
             &[],
         ),
         Part::Morning => (
@@ -161,7 +161,7 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Idle => (
             "Many idle clients",
-            "All clients are on the leader, and only answer its pings. The share of a core is that of the busiest node.",
+            "All clients are connected to the leader and only answer its pings. Idle CPU is the percentage of one core that the busiest node uses.",
             &[],
         ),
         Part::Rest => (
@@ -200,8 +200,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             "With an archive",
             "Twenty users on all nodes chat in pairs, and each message is archived for both. Each of our three nodes writes it to SQLite,\n\
              ejabberd to PostgreSQL, and Prosody to SQLite, all with their default durability. Prosody is also measured with a\n\
-             write-ahead log (WAL), which its version has no setting for. The CPU time includes that of the database,\n\
-             and runs until all our stores have synced the last message, at least 1.3 s after it on every server. Queries then check that\n\
+             write-ahead log (WAL), although this Prosody version has no setting for it. CPU time includes the database,\n\
+             and is measured until our stores have synced the last message (for all servers, at least 1.3 s after that message). Queries then check that\n\
              the archives have grown by two messages for each delivery.",
             &[],
         ),
@@ -213,8 +213,8 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         Part::History => (
             "Large archives",
             "Messages of 128 users are written directly to the stores of two clusters, which are measured alternately. A client on each\n\
-             node requests and verifies random pages of 50 messages, each message in a different disk block. For a page from disk, the\n\
-             file is first evicted from the page cache, which is not counted as node memory. Start time runs until a killed follower is\n\
+             node requests and verifies random pages of 50 messages, each message in a different disk block. To measure a page from disk, the\n\
+             file is first evicted from the page cache. Node memory excludes that cache. Start time is the time until a killed follower is\n\
              ready and has opened its store, with a resolution of 20 ms.",
             &[],
         ),
