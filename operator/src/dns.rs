@@ -132,8 +132,8 @@ pub fn compare(
                 Some(true),
                 "Published",
                 format!(
-                    "{owner} resolves to the members; this name and status.dns.zone work only inside \
-                     Kubernetes: for external bridges, set spec.expose"
+                    "{owner} resolves to the members. This name and the records in status.dns.zone work only inside \
+                     Kubernetes. To connect external bridges, set spec.expose"
                 ),
             ),
         };

@@ -121,7 +121,7 @@ pub fn unknown_bridges(
             let of_name = all().filter(|stranger| stranger.name == name);
             let refusal = last(of_name.map(|stranger| &stranger.refusal), now)?;
             let message = format!(
-                "bridge {name} is rejected, from {}: spec.bridges has no bridge of that name: add \
+                "bridge {name} is rejected (it connects from {}), because spec.bridges has no bridge of that name: add \
              the bridge, or correct the name in the bridge's settings",
                 refusal.from
             );

@@ -204,7 +204,7 @@ impl Run<'_> {
         if leaves_server.is_some_and(|it| it.bytes >= chat::volume_bytes(spec)) {
             let size = spec.volume_size();
             let message = format!(
-                "spec.chat.postgresql is not set, and the store does not fit into a volume of {size}: raise \
+                "spec.chat.postgresql is not set, but the store is too large to move from PostgreSQL to a volume of {size}: raise \
                  spec.storage.size, or set spec.chat.postgresql again"
             );
             return Err(("VolumeTooSmall", message));

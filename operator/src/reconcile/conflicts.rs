@@ -105,7 +105,7 @@ fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
         let mut both = [ours, theirs.clone()];
         both.sort();
         let message = format!(
-            "{kind} {}: the operators {} both manage this cluster: uninstall one, or change the namespaces \
+            "{kind} {}: two operators ({}) manage this cluster: uninstall one of them, or change the namespaces \
              that it watches (Helm value watchNamespaces)",
             found.name(),
             both.join(" and ")

@@ -138,7 +138,7 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
             _ => "the Gateway API 1.4 or later, and a Gateway",
         };
         let what = format!(
-            "this Kubernetes cluster has no kind {}: install {of}",
+            "the resource kind {} is not available in this Kubernetes cluster: install {of}",
             one.kind
         );
         return Ok(("KindMissing".to_owned(), what));

@@ -125,7 +125,7 @@ impl Reconciler {
         ) else {
             let domain = held.domain.unwrap_or_default();
             let message = format!(
-                "spec.rooms: the rooms stay at {domain}, because the change would erase them without a grace \
+                "spec.rooms: the change is not applied, because it would erase the rooms at {domain} without a grace \
                  period: see the condition {}",
                 erasure::CONDITION
             );

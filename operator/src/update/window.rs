@@ -20,7 +20,7 @@ pub fn is_open(window: &UpdateWindow, now: Timestamp) -> Result<bool, String> {
     let zone = found.and_then(|(name, zone)| TimeZone::tzif(name, zone).ok());
     let zone = zone.ok_or_else(|| {
         format!(
-            "spec.updateWindow.timeZone: there is no time zone {name}: choose one such as Europe/Oslo"
+            "spec.updateWindow.timeZone: unknown time zone {name}: use an IANA name such as Europe/Oslo"
         )
     })?;
     let local = now.to_zoned(zone);
@@ -29,7 +29,7 @@ pub fn is_open(window: &UpdateWindow, now: Timestamp) -> Result<bool, String> {
         let list = list.unwrap_or("*");
         let found = contains(list, count, u8::try_from(value).unwrap_or_default());
         found.ok_or_else(|| {
-            format!("spec.updateWindow.{field}: {list} is not a list such as 1-3,5, or *")
+            format!("spec.updateWindow.{field}: {list} is not valid: use `*`, or numbers and ranges such as `1-3,5`")
         })
     };
     let days = among("days", window.days.as_deref(), 7, day)?;

@@ -192,7 +192,7 @@ impl Arguments {
             }),
             _ if listen.ip().is_loopback() => Certificate::self_made(),
             _ => bail!(
-                "--web {listen} is not a loopback address: it needs --web-certificate and --web-key"
+                "--web {listen} is not a loopback address, so --web-certificate and --web-key are required"
             ),
         };
         let state = self.state_dir.as_ref();

@@ -152,7 +152,7 @@ impl CallbridgeCommand {
                 let bridge = bridge.ok_or_else(|| unknown(&name, &bridges))?;
                 let [old, _] = bridge.secrets.as_slice() else {
                     return Err(Failure::refused(
-                        format!("{name} has no old secret"),
+                        format!("bridge {name} has no old secret to revoke"),
                         format!("first create a new secret with `xmpp callbridge rotate {name}`"),
                     ));
                 };

@@ -269,7 +269,8 @@ impl Change {
                 && before.directory.is_none()
             {
                 return Err(Failure::Usage(
-                    "password login would stay enabled, so users that the directory rejects could still log in with a stored password: add --passwords=false to disable password login, or --passwords to keep it (for example, for bots)"
+                    "password login would stay enabled, so users that the directory rejects could still log in with a stored \
+                     password. Add --passwords=false to disable password login, or --passwords to keep it (for example, for bots)"
                         .to_owned(),
                 ));
             }

@@ -195,7 +195,8 @@ async fn give_up(
     if !discard && (users > 0 || rooms > 0 || waiting > 0) {
         return Err(Failure::refused(
             format!(
-                "this node has run standalone, and its {users} user(s), {rooms} persistent room(s) and {waiting} queued stanza(s) would be lost"
+                "this node has run standalone, and joining a cluster would delete its {users} user(s), {rooms} persistent \
+                 room(s) and {waiting} queued stanza(s)"
             ),
             "add --discard to delete this data; to keep it, create the cluster on this node with `xmpp cluster initialize`",
         ));

@@ -23,7 +23,7 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
             format!("`kubectl xmpp plan {name}` shows the operator's next step, or why it is waiting")
         }
         "certificate_expiry" => {
-            "check that the operator is running, because generated certificates are renewed by the operator; you \
+            "check that the operator is running, because it renews the certificates that it generated; you \
              must renew a certificate from spec.tls.secretRef yourself".to_owned()
         }
         "state_differs" => format!(

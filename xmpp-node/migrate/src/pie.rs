@@ -114,7 +114,7 @@ impl<'a> Documents<'a> {
         let path = beside.join(&*href);
         if !self.included.insert(confined(self.folder, &path)?) || self.open.len() >= INCLUDES {
             return Err(
-                format!("{href} is included twice, or through more than {INCLUDES} files").into(),
+                format!("{href} is included twice, or the includes are nested more than {INCLUDES} files deep").into(),
             );
         }
         self.file(&path, parent)

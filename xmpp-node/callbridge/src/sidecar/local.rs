@@ -37,7 +37,7 @@ pub(crate) enum LocalError {
     #[error("the local component did not authenticate in time")]
     Late,
     /// The connection broke.
-    #[error("connection of the local component: {0}")]
+    #[error("the connection to the local component failed: {0}")]
     Io(#[from] std::io::Error),
 }
 

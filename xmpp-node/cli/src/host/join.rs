@@ -221,7 +221,8 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
     let fix = match error {
         EnrolmentError::Refused(error) => return Failure::Client(ClientError::Refused(error)),
         EnrolmentError::Unreachable(_) => format!(
-            "that member must be running, and its TCP port {} must be open to this host; to join through another member, run `xmpp invite` on that member",
+            "the inviting member must be running, and its TCP port {} must be open to this host; to join through another \
+             member, run `xmpp invite` on that member",
             address.port()
         ),
         EnrolmentError::Handshake(

@@ -99,7 +99,7 @@ impl Change {
                     .is_some_and(|other| other != affiliation)
                 {
                     return Err(Failure::Usage(format!(
-                        "{address} cannot have two affiliations"
+                        "{address} is listed with two different affiliations: specify only one"
                     )));
                 }
             }

@@ -387,7 +387,7 @@ fn distrust(
                 Code::Untrusted,
                 Severity::Fault,
                 &*place.object,
-                "the certificate is not accepted by the trusted CAs",
+                "the certificate cannot be verified with the trusted CAs",
             );
             Some(
                 evidence(finding.seen(reason))

@@ -137,7 +137,7 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
     let twice = seen.into_iter().filter(|(_, members)| members.len() > 1);
     twice
         .map(|(key, members)| {
-            let what = format!("two members share the {key}");
+            let what = format!("two members have the {key}");
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.all_seen(members).mended_by(
@@ -316,7 +316,7 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
         ),
         even if even.is_multiple_of(2) => {
             let what = format!(
-                "{even} voters provide no more fault tolerance than {}",
+                "{even} voters tolerate no more failures than {} voters",
                 even - 1
             );
             (Severity::Notice, what)

@@ -163,7 +163,10 @@ async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, Str
     let opened = Wire::open(tcp, ns::CLIENT, domain, false).await;
     let (mut wire, header) = opened.map_err(failed)?;
     if header.content_ns != ns::CLIENT {
-        return Err(format!("the stream namespace is {}", header.content_ns));
+        return Err(format!(
+            "the stream namespace is {} instead of jabber:client",
+            header.content_ns
+        ));
     }
     let features = wire.element().await.map_err(failed)?;
     if !features

@@ -37,7 +37,7 @@ fn finding(refusal: &ClientRefusal) -> Finding {
              clients.http_listen, and STARTTLS clients must use clients.listen"
         }
         Cause::UnexpectedTls => {
-            "send direct TLS to clients.direct_listen, and HTTPS to clients.websocket_listen"
+            "send direct TLS connections to clients.direct_listen, and HTTPS requests to clients.websocket_listen"
         }
         Cause::Tls => {
             "configure the peer to trust the node's CA, or install a certificate that the peer trusts; the \

@@ -26,7 +26,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         )
     });
     let fix = format!(
-        "to keep the data: revert the edit of the manifest, or run `xmpp erasure cancel {0}` if you do not \
+        "to keep the data, revert the change to the manifest, or run `xmpp erasure cancel {0}` if you do not \
          use the operator\nto erase the data now, run `xmpp erasure now {0}`",
         first.target
     );

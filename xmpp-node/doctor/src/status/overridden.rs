@@ -13,7 +13,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             _ => Severity::Notice,
         };
         let fix = format!(
-            "to change the cluster-wide value: {}\nto keep it: remove {} from the configuration file, and \
+            "to change the cluster-wide value: {}\nto keep the cluster-wide value: remove {} from the configuration file, and \
              restart the node",
             it.fix, it.key
         );

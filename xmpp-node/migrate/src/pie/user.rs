@@ -110,8 +110,9 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             )
         }
         ("config", EXTENSION) => {
-            let room = serde_json::from_str(&part.text())
-                .map_err(|_| "<config/> of a room is damaged, or of a later release")?;
+            let room = serde_json::from_str(&part.text()).map_err(
+                |_| "a room's <config/> element is damaged or was written by a newer release",
+            )?;
             out.data(owner, RecordData::Room(room))
         }
         _ => {

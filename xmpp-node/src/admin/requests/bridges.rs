@@ -250,7 +250,7 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("name: the room service already uses the name {bridge}"),
             )
-            .with_fix("move the rooms with `xmpp room serve`; or choose another name")),
+            .with_fix("move the rooms to another domain with `xmpp room serve`; or choose another name for the bridge")),
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_bridge(bridge))
             }

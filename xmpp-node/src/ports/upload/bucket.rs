@@ -201,9 +201,9 @@ impl Bucket {
                 return Err("the bucket is publicly readable, so a browser could run an uploaded file as a web page".to_owned());
             }
             let is_listed = self.list(key).await?.iter().any(|it| it == key);
-            is_listed
-                .then_some(())
-                .ok_or_else(|| "the bucket does not list its objects".to_owned())
+            is_listed.then_some(()).ok_or_else(|| {
+                "the test object is missing from the bucket's object list".to_owned()
+            })
         };
         tried.await.and(self.delete(key).await)
     }

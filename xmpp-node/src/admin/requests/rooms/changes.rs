@@ -42,7 +42,8 @@ impl Node {
                     .with_fix(format!("to change the room, run `xmpp room set {room}`")),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => conflict(
-                    "a limit is reached: the maximum number of rooms, 1000 affiliations per room, or the storage budget for rooms".to_owned(),
+                    "one of these limits has been reached: the maximum number of rooms, 1000 affiliations per room, or the \
+                     storage budget for rooms".to_owned(),
                 )
                 .with_fix("remove unused affiliations or rooms, or raise --expected-users or the budget with `xmpp cluster limits`"),
                 other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),
@@ -96,8 +97,10 @@ impl Node {
             };
             // `ann` is far more often a forgotten domain than the name of a host.
             if !is_listed && !address.contains(['@', '.']) {
-                return Err(invalid("would match an entire domain")
-                    .with_fix(format!("for a user, write {address}@{}", router.domain())));
+                return Err(invalid("would match an entire domain").with_fix(format!(
+                    "to specify a user, write {address}@{}",
+                    router.domain()
+                )));
             }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
                 return Err(invalid("is an owner of all rooms")

@@ -71,7 +71,7 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text = format!(
-                    "groups: a group has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
+                    "groups: a group already has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
                 );
                 Err(AdminError::new(ErrorCode::Conflict, text)
                     .with_fix("split the group, or raise the budget with `xmpp cluster limits`"))

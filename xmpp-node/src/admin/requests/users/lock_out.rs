@@ -25,7 +25,8 @@ impl Node {
             }
             Some(_) => {
                 let text = format!(
-                    "password: a new password cannot lock out a user of {}, because the domain uses a directory or has password login disabled",
+                    "password: changing the password cannot lock out a user of {}, because the domain uses a directory or \
+                     has password login disabled",
                     user.domain()
                 );
                 return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
