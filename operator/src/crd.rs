@@ -96,8 +96,8 @@ pub use self::web::{WebAccountsFrom, WebSpec};
 #[cfg_attr(test, kube(cel))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
-    validation = Rule::new("!has(self.jitsi) || !has(self.clients) || self.clients.enabled").message("jitsi needs clients: set clients.enabled to true, or remove clients"),
-    validation = Rule::new("!has(self.chat) || !has(self.clients) || self.clients.enabled").message("chat needs clients: set clients.enabled to true, or remove clients"),
+    validation = Rule::new("!has(self.jitsi) || !has(self.clients) || self.clients.enabled").message("jitsi needs clients: set spec.clients.enabled to true, or remove spec.clients"),
+    validation = Rule::new("!has(self.chat) || !has(self.clients) || self.clients.enabled").message("chat needs clients: set spec.clients.enabled to true, or remove spec.clients"),
     validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
 )]
 pub struct XmppClusterSpec {
@@ -150,9 +150,9 @@ pub struct XmppClusterSpec {
     pub rooms: Option<RoomsSpec>,
 
     /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
-    /// enables all of them. Unless other fields override it, this field also enables clients, rooms and the HTTPS
-    /// port with an Ingress, and sets the volume size to `10Gi`. Removing the field disables the services but keeps
-    /// the stored data.
+    /// enables all of them. Setting this field also enables client connections, chat rooms and the HTTPS port with an
+    /// Ingress, and sets the volume size to `10Gi`. Other fields can override these defaults. Removing the field
+    /// disables the services but keeps the stored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat: Option<ChatSpec>,
 
@@ -181,10 +181,10 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web: Option<WebSpec>,
 
-    /// Seconds to wait before erasing data that a configuration change removed. This applies to users from a
-    /// Secret, room services, domains, and messages or files older than a shortened retention period. The data
-    /// becomes unavailable immediately, but reverting the change within the grace period restores it. 0 erases data
-    /// immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
+    /// Seconds to wait before erasing data that a configuration change removed. This applies when you remove a room
+    /// service, a domain or a user listed in a Secret, and when you shorten the retention period of messages or files.
+    /// The data becomes unavailable immediately, but reverting the change within the grace period restores it. A value
+    /// of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 315_360_000))]
     pub erasure_grace_period_seconds: Option<i64>,
@@ -216,7 +216,8 @@ pub struct XmppClusterSpec {
     #[schemars(range(min = 0, max = 600))]
     pub drain_seconds: Option<i32>,
 
-    /// Container image of the members. Defaults to the image configured in the operator; see `updatePolicy`.
+    /// Container image of the members. Defaults to the image configured in the operator. `updatePolicy` controls when a
+    /// new default image is applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
@@ -226,7 +227,8 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_policy: Option<UpdatePolicy>,
 
-    /// The maintenance window in which updates may start with `updatePolicy: Automatic`. Default: any time.
+    /// The maintenance window in which updates may start. Applies when `updatePolicy` is `Automatic`. Default: any
+    /// time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_window: Option<UpdateWindow>,
 

@@ -20,7 +20,8 @@ pub struct WebSocketSpec {
     #[schemars(range(min = 1024, max = 65_535))]
     #[x_kube(validation = Rule::new("!(self in [5221, 5222, 5223, 7222, 8443, 9090])").message("webSocket.port must not be one of the members' other ports: 5221, 5222, 5223, 7222, 8443, 9090"))]
     pub port: Option<i32>,
-    /// Origins of the web pages that may connect, such as `https://meet.example.test`, at most 64. Default: all.
+    /// Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`. By default, all
+    /// origins are allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -37,7 +38,7 @@ pub struct WebSocketSpec {
     /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain_http: bool,
-    /// The port's `appProtocol` in the Service `<cluster>-websocket`. Proxies use it to select the backend
+    /// The `appProtocol` value of this port in the Service `<cluster>-websocket`. Proxies use it to select the backend
     /// protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
@@ -155,7 +156,7 @@ pub struct RelaySpec {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub secret_name: Option<String>,
-    /// Lifetime of a TURN password, such as `90m`, at most `720h`. Default `24h`.
+    /// Lifetime of a TURN password, such as `90m`. The maximum is `720h`. Default `24h`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 2, max = 8),

@@ -48,7 +48,7 @@ pub struct ChatSpec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("!has(self.s3) || has(self.s3.credentialsRef)").message("upload.s3 needs credentialsRef: a workload identity has temporary credentials, and presigned URLs would expire with them"),
-    validation = Rule::new("!has(self.s3) || !has(self.s3.env)").message("upload.s3 cannot have env, which applies only to backup Jobs")
+    validation = Rule::new("!has(self.s3) || !has(self.s3.env)").message("upload.s3 cannot have env: that field applies only to backup Jobs")
 )]
 pub struct UploadSpec {
     /// Users may upload files. Default true.
@@ -67,8 +67,8 @@ pub struct UploadSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub daily_size: Option<String>,
-    /// Maximum total size of all files. Default: 40% of a member's volume, `4Gi` with `postgresql`, or unlimited
-    /// with `s3`.
+    /// Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi` if `postgresql` is
+    /// set, and unlimited if `s3` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub total_size: Option<String>,
@@ -89,15 +89,15 @@ pub type UploadS3Spec = S3Spec;
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PostgresqlSpec {
-    /// Name of a Secret that contains the connection URL, such as CloudNativePG's `<cluster>-app`. The operator
-    /// never changes the Secret.
+    /// Name of a Secret that contains the connection URL. With CloudNativePG, use its Secret `<cluster>-app`. The
+    /// operator never changes the Secret.
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
-    /// Key in the Secret that contains the URL. Default `uri`.
+    /// The Secret key whose value is the connection URL. Default `uri`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
-    /// The CA used to verify the database server's certificate, such as CloudNativePG's Secret `<cluster>-ca`.
+    /// The CA used to verify the database server's certificate. With CloudNativePG, use its Secret `<cluster>-ca`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
 }

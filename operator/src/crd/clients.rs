@@ -12,8 +12,8 @@ use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientsSpec {
-    /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. `expose` applies to both
-    /// ports.
+    /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
+    /// both ports are exposed.
     pub enabled: bool,
     /// Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
     /// Default false.

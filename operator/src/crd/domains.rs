@@ -24,8 +24,9 @@ pub struct DomainSpec {
     /// `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
-    /// Allows login with passwords stored in the cluster. Default true. If `directory` is set and `usersFrom` is
-    /// not, the default is false, so that users rejected by the directory cannot log in with an old password.
+    /// Allows login with passwords stored in the cluster. Defaults to true, unless `directory` is set without
+    /// `usersFrom`. In that case it defaults to false, so that users rejected by the directory cannot log in with an
+    /// old password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
     /// Allows anyone to log in without a password or token. Default false.
@@ -113,11 +114,11 @@ pub struct TokensSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub jwks: Option<String>,
-    /// A single accepted audience, which is added to `audiences`.
+    /// One audience to accept in addition to those in `audiences`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub audience: Option<String>,
-    /// A single accepted issuer, which is added to `issuers`.
+    /// One issuer to accept in addition to those in `issuers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub issuer: Option<String>,

@@ -14,7 +14,7 @@ pub struct ExposeSpec {
     /// Type of the Services that are created, one for each member.
     #[serde(rename = "type")]
     pub kind: Expose,
-    /// Annotations for the per-member Services, such as cloud load balancer settings, at most 16.
+    /// Annotations for the per-member Services, at most 16. Use them to configure a cloud load balancer, for example.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub annotations: BTreeMap<String, String>,

@@ -12,9 +12,9 @@ use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
-    validation = Rule::new("has(self.release) || has(self.fullname) || (has(self.secrets) && has(self.secrets.jicofo) && has(self.secrets.jvb))").message("jitsi must have release, or fullname, or both secrets.jicofo and secrets.jvb"),
-    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("jitsi.login Tokens and jitsi.tokens must be set together"),
-    validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("jitsi.login Directory and jitsi.directory must be set together")
+    validation = Rule::new("has(self.release) || has(self.fullname) || (has(self.secrets) && has(self.secrets.jicofo) && has(self.secrets.jvb))").message("set jitsi.release, jitsi.fullname, or both jitsi.secrets.jicofo and jitsi.secrets.jvb"),
+    validation = Rule::new("(has(self.login) && self.login == 'Tokens') == has(self.tokens)").message("'jitsi.login: Tokens' and jitsi.tokens must be set together"),
+    validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("'jitsi.login: Directory' and jitsi.directory must be set together")
 )]
 pub struct JitsiSpec {
     /// Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components from the
@@ -59,17 +59,17 @@ pub struct JitsiSpec {
     /// How participants log in. Default `Anonymous`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<JitsiLoginKind>,
-    /// The tokens that are accepted with `login: Tokens`.
+    /// Specifies which tokens are accepted when `login` is `Tokens`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
-    /// The directory that checks passwords with `login: Directory`.
+    /// The directory that checks passwords when `login` is `Directory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// With `login: Tokens`, also allows login to the participant domain without a token (`JWT_ALLOW_EMPTY`).
-    /// Default false.
+    /// Allows participants to log in without a token even though `login` is `Tokens`. Applies to the participant
+    /// domain, and corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_empty_token: bool,
-    /// The source of participants and their passwords, for `login: Passwords`.
+    /// The source of participants and their passwords when `login` is `Passwords`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
     /// Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi chart). Default
@@ -192,7 +192,7 @@ features! {
     end_conference,
     /// Participants can create polls. Default true.
     polls,
-    /// Conferences keep lists of shared files. Default false.
+    /// Each conference keeps a list of the files that participants share. Default false.
     file_sharing,
     /// Enables URLs of the form `/tenant/room`. Default true.
     tenants,
@@ -202,13 +202,14 @@ features! {
     filter_messages,
     /// Guests wait in the lobby until a host (a participant with a token or password) joins. Default false.
     wait_for_host,
-    /// With `waitForHost`, every host becomes a moderator. Default true.
+    /// If `waitForHost` is true, every host becomes a moderator. Default true.
     hosts_are_moderators,
     /// Assigns the moderator role based on the participant's token. Default false.
     token_affiliation,
     /// Every participant is a moderator. Default false.
     all_moderators,
-    /// Requires a token's `sub` claim to be `*` or the tenant (the domain, if there is no tenant). Default false.
+    /// Requires a token's `sub` claim to be `*` or the tenant name. If there is no tenant, the claim must be `*` or the
+    /// domain. Default false.
     verify_subject,
 }
 

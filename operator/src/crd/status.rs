@@ -18,7 +18,8 @@ pub struct XmppClusterStatus {
     /// The generation of the spec that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Current desired number of pods. It differs from `spec.replicas` while members join or leave.
+    /// Number of pods that the operator currently wants to run. It differs from `spec.replicas` while members join or
+    /// leave.
     pub replicas: i32,
     /// Label selector of the members' pods.
     pub selector: String,
@@ -27,7 +28,7 @@ pub struct XmppClusterStatus {
     /// Name of the leader's pod. Absent if there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Number of connected bridges out of the number in the spec, such as `2/2`.
+    /// Number of connected bridges and number of bridges in the spec, such as `2/2`.
     pub registered: String,
     /// ID of the cluster. It never changes.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -31,7 +31,7 @@ pub struct StorageSpec {
     pub when_deleted: Option<Retention>,
 }
 
-/// Whether the data of a deleted cluster is kept.
+/// Whether the cluster's data is kept when the XmppCluster is deleted.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Retention {
     /// The data is kept. A new XmppCluster with the same name reuses it.

@@ -475,7 +475,7 @@ fn domains_and_jitsi_that_cannot_work_are_refused() {
     for (changes, reason) in [
         (
             vec![("/spec/jitsi", json!({ "secrets": { "jvb": "a" } }))],
-            "must have release",
+            "set jitsi.release",
         ),
         (
             vec![("/spec/jitsi", json!({ "release": "a", "login": "Tokens" }))],

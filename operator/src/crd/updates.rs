@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Controls when pod changes from an operator upgrade are applied.
+/// Controls when the pods are updated after an operator upgrade.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UpdatePolicy {
     /// Update when you set the annotation `xmppcluster.dev/update` to the ID shown in the `UpdateAvailable`

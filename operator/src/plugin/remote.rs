@@ -38,7 +38,8 @@ pub(super) struct Import {
     /// Domain of the users in an ejabberd database that has no `server_host` column.
     #[arg(long, value_name = "DOMAIN")]
     database_domain: Option<String>,
-    /// Import as much as possible, even if the cluster lacks a domain, a service or space for the rest.
+    /// Import as much as possible. Data is skipped if its domain is missing, its service is disabled, or there is not
+    /// enough space.
     #[arg(long)]
     force: bool,
 }

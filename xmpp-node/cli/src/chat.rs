@@ -26,8 +26,8 @@ use super::{Answer, Failure, Output, managed, room};
 pub(super) enum ChatCommand {
     /// Enable chat for the whole cluster.
     ///
-    /// The first run enables all services. After `disable`, the previously enabled services are restored. Omitted
-    /// options keep their current values.
+    /// The first run enables all services. After `xmpp chat disable`, this command restores the services that were
+    /// enabled before. Omitted options keep their current values.
     Enable(Box<Options>),
     /// Show the enabled services and any missing configuration.
     Show,

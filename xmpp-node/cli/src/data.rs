@@ -31,8 +31,8 @@ pub(super) enum DataCommand {
     ///
     /// The whole source is validated before anything is changed. Repeating an import creates no duplicates.
     ///
-    /// Exit codes: 0 everything was imported; 1 some data was skipped, or a dry run lists required steps; 2 nothing was
-    /// changed; 3 the import was interrupted.
+    /// The exit code is 0 if everything was imported. It is 1 if some data was skipped, or if a dry run found steps
+    /// that you must take first. It is 2 if nothing was changed, and 3 if the import was interrupted.
     Import(ImportArguments),
     /// Export users and rooms in XEP-0227 format, including password hashes.
     Export(ExportArguments),

@@ -28,7 +28,8 @@ use xmpp_node::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
 /// be reached.
 #[derive(Debug, Args)]
 pub(super) struct DoctorCommand {
-    /// XMPP domain to check [default: the node's domain]. No other option is required for a check from another machine.
+    /// XMPP domain to check [default: the node's domain]. To run the check from another machine, you need only this
+    /// option.
     #[arg(long, value_name = "DOMAIN", value_parser = domain)]
     domain: Option<String>,
     /// DNS name of the SRV records for bridges, as in `callbridge --srv` [default: `_xmpp-component._tcp.DOMAIN`].
@@ -43,7 +44,7 @@ pub(super) struct DoctorCommand {
     /// PEM file with the CAs that bridges and clients trust. If omitted, certificates are not verified against a CA.
     #[arg(long, value_name = "FILE")]
     trust: Option<PathBuf>,
-    /// Admin port of another node. Can be repeated. Requires --certificate, --key and --ca, or --config.
+    /// Admin port of another node. Can be repeated. Requires either --config or all of --certificate, --key and --ca.
     #[arg(long, value_name = "HOST[:PORT]", value_parser = member)]
     member: Vec<HostPort>,
     /// Test the handshake of this bridge without disturbing its current connection. Requires --secret-file and --trust.

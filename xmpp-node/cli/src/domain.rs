@@ -56,7 +56,8 @@ enum Further {
     Add(Box<Change>),
     /// Change a domain. Omitted options keep their values.
     Set(Box<Change>),
-    /// Remove a domain and end its sessions. The first domain cannot be removed, and is reset to the settings in node.toml.
+    /// Remove a domain and end its sessions. The first domain cannot be removed, so the command resets it to the
+    /// settings in node.toml instead.
     Remove {
         /// Domain name.
         #[arg(value_parser = typed_name)]

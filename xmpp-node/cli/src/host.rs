@@ -29,8 +29,8 @@ struct Options {
     /// Name of this node, unique in the cluster [default: the host name].
     #[arg(long, value_parser = typed_name)]
     name: Option<String>,
-    /// Interface or IP address to listen on [default: the interface of the default route or, when joining, of the route
-    /// to the cluster].
+    /// Interface or IP address to listen on. By default, `xmpp init` uses the interface of the default route, and
+    /// `xmpp join` uses the interface that reaches the cluster.
     #[arg(long, value_name = "INTERFACE")]
     listen: Option<String>,
     /// Address that other hosts use to reach this node, if it differs from the listen address.

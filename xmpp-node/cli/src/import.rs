@@ -16,7 +16,8 @@ use crate::migration::{self, Bridge, Deployment, Input, MAX_BYTES, Options, writ
 
 #[derive(Debug, Args)]
 pub(super) struct ImportCommand {
-    /// Files with pasted output of the previous server, or `-` for standard input [default: standard input].
+    /// Text files with the command output that you copied from the previous server, or `-` for standard input [default:
+    /// standard input].
     #[arg(value_name = "FILE")]
     inputs: Vec<PathBuf>,
     /// Kind of output to generate.

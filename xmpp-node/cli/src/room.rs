@@ -36,7 +36,7 @@ pub(super) enum RoomCommand {
         /// Address that owns all rooms. Can be repeated.
         #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
         owner: Vec<String>,
-        /// Names of the lists to clear, separated by commas.
+        /// Comma-separated address lists to clear.
         #[arg(long, value_name = "LISTS", value_delimiter = ',', value_parser = ["creators", "owners"], conflicts_with = "off")]
         clear: Vec<String>,
         /// Remove the default service and all its rooms.

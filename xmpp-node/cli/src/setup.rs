@@ -54,7 +54,7 @@ pub(super) struct CertsCommand {
     /// PEM file with the certificate.
     #[arg(id = "own_certificate", value_name = "CERTIFICATE")]
     certificate: Option<PathBuf>,
-    /// PEM file with the issuing CA, the intermediates, and the root last.
+    /// PEM file with the CA chain: the issuing CA first, then any intermediates, and the root last.
     bundle: Option<PathBuf>,
 }
 

@@ -38,8 +38,8 @@ pub(super) struct BundleCommand {
     /// Configuration of the node [default: node.toml in its directory].
     #[arg(long, value_name = "FILE", env = "XMPP_CONFIG")]
     config: Option<PathBuf>,
-    /// Log file whose most recent lines are included [default: the journal, or log/xmpp-node.log in the node's
-    /// directory].
+    /// Log file to include. Only its most recent lines are collected [default: the systemd journal, or
+    /// log/xmpp-node.log in the node's directory].
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
     /// Admin port of another node to query [default: port 8443 of each member, if --certificate, --key and --ca are

@@ -46,7 +46,7 @@ pub(super) enum WebCommand {
         name: String,
         /// New role of the account.
         role: RoleName,
-        /// Edit only this password file [default: change all members].
+        /// Edit only this password file [default: apply the change on all cluster members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -63,7 +63,7 @@ pub(super) enum WebCommand {
         /// Remove the account from all members, even if it does not exist on this node.
         #[arg(long, conflicts_with = "file")]
         force: bool,
-        /// Edit only this password file [default: change all members].
+        /// Edit only this password file [default: apply the change on all cluster members].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
@@ -73,7 +73,8 @@ pub(super) enum WebCommand {
 pub(super) struct Account {
     /// Account name: letters, digits, `.`, `-`, `_` and `@`.
     name: String,
-    /// Edit only this password file, which is created if it is missing [default: change all members].
+    /// Edit only this password file, which is created if it is missing [default: apply the change on all cluster
+    /// members].
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     /// File with the password, or `-` for standard input [default: a prompt, or standard input].

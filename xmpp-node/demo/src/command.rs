@@ -20,10 +20,10 @@ pub struct DemoCommand {
     /// How long to send messages, such as `30s` [default: until Ctrl-C].
     #[arg(long = "for", value_name = "TIME", value_parser = duration, overrides_with = "duration")]
     duration: Option<Duration>,
-    /// Total messages per second; with 0, the bridges connect but send nothing.
+    /// Total messages per second. With 0, the bridges connect but send nothing.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(..=100_000))]
     rate: u32,
-    /// Which node is killed (SIGKILL) at intervals; it is restarted two seconds later.
+    /// Node to kill periodically with SIGKILL. The node is restarted two seconds later.
     #[arg(long, value_enum, default_value = "none")]
     fault: Fault,
     /// Test a rolling upgrade from the `xmpp-node` binary in this directory. The demo upgrades each node to the

@@ -40,8 +40,8 @@ struct Arguments {
     /// process exits.
     #[arg(long)]
     exit_with_parent: bool,
-    /// Number of threads for connections, in addition to the consensus thread; 0 disables them [default: the number of cores
-    /// minus one, used only under load; 0 with two cores].
+    /// Number of connection threads to run in addition to the consensus thread, or 0 for none. By default, the threads
+    /// are used only under load [default: the number of cores minus one, or 0 on a host with two cores].
     #[arg(long, value_name = "N", env = "XMPP_NODE_THREADS", value_parser = clap::value_parser!(u8))]
     threads: Option<u8>,
     /// Halt the node if applying one step of the Raft log takes longer than this timeout.
@@ -50,7 +50,8 @@ struct Arguments {
     /// Log filter, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
-    /// The file that standard error is redirected to. The node reopens it on SIGHUP and rotates it at 16 MiB.
+    /// Path of the log file, if you redirect standard error to one. The node reopens the file on SIGHUP and rotates it
+    /// at 16 MiB.
     #[arg(long, value_name = "FILE", env = "XMPP_LOG_FILE")]
     log_file: Option<PathBuf>,
     /// Format of the log on standard error.

@@ -76,7 +76,7 @@ pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Ma
             @if !status.bridges.is_empty() {
                 (tile("Bridges", "#bridges", &format!("{connected} of {}", status.bridges.len()), html! { "connected" }))
             }
-            (tile("Storage", "/storage", stored.as_deref().unwrap_or("No store"), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
+            (tile("Storage", "/storage", stored.as_deref().unwrap_or("No message store"), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
             (tile("Last backup", "/backups", backup_age.as_deref().unwrap_or("None"), backup.map(when).unwrap_or_default()))
         }
     }

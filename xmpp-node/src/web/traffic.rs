@@ -112,7 +112,7 @@ impl Traffic {
         let line = points.join(" ");
         let area = format!("{:.1},{BASE} {line} {WIDTH},{BASE}", x(0));
         let label = format!(
-            "Stanzas accepted per second in the last five minutes, with a peak of {most}; {} periods without a leader",
+            "Chart of stanzas accepted per second in the last five minutes. Peak: {most} per second. Periods without a leader: {}.",
             self.gaps.len()
         );
         html! {

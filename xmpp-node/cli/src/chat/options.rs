@@ -19,7 +19,7 @@ pub(crate) struct Options {
     /// Number of days to keep archived messages, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
-    /// Maximum data that a user can store per day, excluding file contents. The value `default` means 100MiB.
+    /// Maximum amount of data that a user can store per day, excluding file contents. The value `default` means 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
     /// Skip the confirmation prompt when a shorter retention erases messages or files.

@@ -21,9 +21,9 @@ use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArguments {
-    /// Data to import: an XEP-0227 file or directory, a Prosody data directory or groups file, or an ejabberd dump,
-    /// SQLite file, or pg_dump or mysqldump output. tar and gzip archives are accepted, and `-` is standard input.
-    /// Multiple sources are merged.
+    /// Data to import, or `-` for standard input. XEP-0227: a file or directory. Prosody: a data directory or groups
+    /// file. ejabberd: a dump, an SQLite file, or the output of pg_dump or mysqldump. Sources can be tar or gzip
+    /// archives. Multiple sources are merged.
     #[arg(value_name = "SOURCE", required = true)]
     sources: Vec<PathBuf>,
     /// Report the data that would be imported or skipped, and any required steps, without changing anything.
@@ -35,7 +35,8 @@ pub(crate) struct ImportArguments {
     /// Domain of the users in an ejabberd database without a `server_host` column.
     #[arg(long, value_name = "DOMAIN")]
     database_domain: Option<String>,
-    /// Import as much as possible, and skip data that needs a missing domain, a disabled service or more space.
+    /// Import as much as possible. Data is skipped if its domain is missing, its service is disabled, or there is not
+    /// enough space.
     #[arg(long)]
     force: bool,
     /// Directory for temporary files, which need about as much space as the source [default: TMPDIR, or /tmp].

@@ -30,8 +30,8 @@ const REACH: u32 = 8;
 /// Arguments of `xmpp join`.
 #[derive(Debug, Args)]
 pub(crate) struct JoinCommand {
-    /// Invitation printed by `xmpp init` or `xmpp invite`. Arguments are visible to other users of this host [default:
-    /// a prompt, or standard input].
+    /// Invitation printed by `xmpp init` or `xmpp invite`. Other users of this host can see command-line arguments, so
+    /// prefer the prompt or --invitation-file [default: a prompt, or standard input].
     #[arg(value_parser = secret)]
     invitation: Option<Secret>,
     /// File with the invitation, or `-` for standard input.

@@ -25,8 +25,9 @@ pub(crate) struct Listen {
     /// IP addresses or networks from which Jitsi's HAProxy connects. They are added to `clients.trusted_proxies`.
     #[arg(required = true, value_name = "ADDRESS")]
     proxies: Vec<Network>,
-    /// Maximum number of participants without a password, across all conferences [default: the current value, or
-    /// 10000]. Up to half can connect from one address, such as a reverse proxy in front of Jitsi.
+    /// Maximum number of participants who log in without a password, across all conferences [default: the current
+    /// value, or 10000]. Up to half of them can connect from a single address, such as that of a reverse proxy in front
+    /// of Jitsi.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     participants: Option<u32>,
 }

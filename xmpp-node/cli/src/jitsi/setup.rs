@@ -23,7 +23,7 @@ use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
 pub(crate) struct Setup {
-    /// Read names, passwords and features from this `.env` file of docker-jitsi-meet, or `-` for standard input.
+    /// The docker-jitsi-meet `.env` file to read names, passwords and features from, or `-` for standard input.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"], conflicts_with_all = directory::GROUPS)]
     env: Option<PathBuf>,
     /// Domain of the participants, such as meet.jitsi, if you do not use --env. All other names are derived from it.
@@ -51,7 +51,8 @@ pub(crate) struct Setup {
     /// Comma-separated features to disable, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
-    /// Reset all omitted settings to their defaults. Otherwise, omitted settings are kept when you use --domain.
+    /// Reset all omitted settings to their defaults. Without this option, a setup with --domain keeps their current
+    /// values.
     #[arg(long)]
     replace: bool,
     /// Show the settings without changing anything. No running node is required.

@@ -12,7 +12,7 @@ use crate::{Failure, prompt};
 pub(crate) struct Change {
     /// Name of the room, or its full address if it is not in the default service.
     pub(super) name: String,
-    /// Make this address an owner. All affiliation options can be repeated.
+    /// Make this address an owner. This option and the other affiliation options can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     owner: Vec<String>,
     /// Make this address an admin.
@@ -59,7 +59,7 @@ pub(super) struct Settings {
     /// Allow only members to enter.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     members_only: Option<bool>,
-    /// Allow only members and occupants who were granted voice to send messages.
+    /// Restrict sending messages to members, and to occupants who were granted voice.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     moderated: Option<bool>,
     /// Show real addresses to all occupants, not only to moderators.

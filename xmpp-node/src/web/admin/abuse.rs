@@ -29,7 +29,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         a.button href="/abuse/rooms" { "Destroy rooms by creator" }
     };
     let top = html! {
-        p.sub { "CPU time reflects recent usage. Older usage counts half as much every five minutes." }
+        p.sub { "CPU time reflects recent usage: the recorded value decays with a half-life of five minutes." }
         (table(["Resource", "User", "Used"], all.iter().flat_map(consumers), "No resource usage has been recorded yet."))
     };
     let main = html! {
@@ -60,7 +60,7 @@ async fn messages(admin: Admin, mut form: Form) -> Page {
     let field = |name, label, hint| form.field(Kind::Name, name, label, form.get(name), hint);
     let fields = html! {
         (field("owner", "User or room", "For a room, enter the full address."))
-        (field("with", "Other party or nickname", ""))
+        (field("with", "Conversation partner or room nickname", ""))
         (field("text", "Words in the message", "The text of encrypted messages cannot be searched."))
         (field("until", "Sent no later than", "A time such as 2026-03-01T12:00:00Z."))
     };
