@@ -33,10 +33,11 @@ use super::packed::{Flags, Packed};
 use super::versions::Version;
 use crate::module::Stored;
 use crate::router::{ChecksumHasher, ChecksumInput, Position, Shared, checksum, checksum_numbers};
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::RoutedStanza;
 use crate::user_list::OVERHEAD;
 use crate::xml::{Xml, element};
 pub(crate) use set::RosterSet;
+pub(crate) use subscription::Subscription;
 
 /// Contacts of a user, including strangers.
 pub(crate) const CONTACTS: usize = 1000;
@@ -243,44 +244,6 @@ impl ChecksumInput for Contact {
     }
 }
 
-/// The types of presence stanzas that manage subscriptions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Subscription {
-    /// Requests a subscription.
-    Subscribe,
-    /// Cancels the sender's own subscription.
-    Unsubscribe,
-    /// Approves a subscription.
-    Subscribed,
-    /// Denies a subscription, or cancels it.
-    Unsubscribed,
-}
-
-impl Subscription {
-    /// The subscription type of a stanza; `None` if the stanza does not concern subscriptions.
-    pub(crate) fn of(stanza: &RoutedStanza) -> Option<Self> {
-        let text = (stanza.kind == Kind::Presence).then(|| stanza.stanza_type())??;
-        [
-            Self::Subscribe,
-            Self::Unsubscribe,
-            Self::Subscribed,
-            Self::Unsubscribed,
-        ]
-        .into_iter()
-        .find(|one| one.as_str() == text)
-    }
-
-    /// The value of the attribute `type`.
-    pub(crate) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Subscribe => "subscribe",
-            Self::Unsubscribe => "unsubscribe",
-            Self::Subscribed => "subscribed",
-            Self::Unsubscribed => "unsubscribed",
-        }
-    }
-}
-
 /// The actions that a subscription stanza requires of the server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Effect {
@@ -416,5 +379,6 @@ impl Contact {
 }
 
 mod set;
+mod subscription;
 #[cfg(test)]
 mod tests;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::error::StanzaCondition;
+use crate::stanza::Kind;
 use crate::user_list::TEXT_BYTES;
 
 /// A contact in a state that RFC 6121 names.
