@@ -25,6 +25,7 @@ mod moving;
 mod pages;
 mod reading;
 mod remote;
+mod returning;
 pub mod s3;
 mod space;
 mod trimming;
@@ -35,7 +36,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use futures::future::join5;
+use futures::future::{join, join5};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
 use xmpp_core::modules::store::{budget, journal};
@@ -157,7 +158,7 @@ impl Store {
         join5(
             moving::run(&self),
             writer::run(&self),
-            lookups::run(&self),
+            join(lookups::run(&self), returning::run(&self)),
             trimming::run(&self),
             space::run(&self),
         )

@@ -130,7 +130,13 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
     };
     let mut records = Vec::new();
     for (owner, is_user) in users.chain(rooms.filter_map(|it| Some((BareJid::of(it)?, false)))) {
-        let Some(parts) = transfer::export(router, owner)
+        let stored = transfer::stored(router, owner)
+            .into_iter()
+            .map(|(query, _)| {
+                let selected = rows(Some(query.collection)).filter(|it| query.matches(it));
+                (query.collection, selected.cloned().collect())
+            });
+        let Some(parts) = transfer::export(router, owner, &transfer::StoredRows(stored.collect()))
             .filter(|_| !erasure::is_suspended(router, owner.domain()))
         else {
             continue;

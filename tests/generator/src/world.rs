@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use xmpp_core::framer::Limits;
+use xmpp_core::modules::offline;
 use xmpp_core::modules::store::{self, Failure, Model};
 use xmpp_core::router::{
     self, ApplyEvent, BatchBuilder, ChunkHeader, Command, Level, Observer, Router, SessionId, Step,
@@ -208,6 +209,14 @@ impl World {
                     None => store::Command::Answer(lookup.session, number, answer),
                 },
             );
+            self.deliver(choices);
+        }
+        while let Some(query) = offline::next_return(&self.router) {
+            let records = store::journal(&self.router).after(self.store.cursor);
+            records.for_each(|it| self.store.write(it));
+            let mut page = self.store.query(&query).expect("the rows are kept");
+            page.rows = page.rows.iter().map(offline::Backlog::head).collect();
+            assert!(self.propose(offline::Command::Return(query, page)));
             self.deliver(choices);
         }
         if store::journal(&self.router).trimmed() < self.store.cursor {

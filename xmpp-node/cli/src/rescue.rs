@@ -60,14 +60,20 @@ impl RescueCommand {
             return Ok(Answer::new(String::new()));
         }
         let file = path.display().to_string();
-        let value = json!({ "file": file, "stanzas": stanzas, "index": rescued.index, "skipped": rescued.skipped });
+        let value = json!({ "file": file, "stanzas": stanzas, "index": rescued.index, "skipped": rescued.skipped, "left_in_store": rescued.left_in_store });
         Answer::of(output, &value, || {
             let skipped: String = rescued
                 .skipped
                 .iter()
                 .map(|it| format!("Skipped: {it}\n"))
                 .collect();
-            format!("{skipped}Success: saved {stanzas} queued stanza(s) to {file}\n")
+            let left = match rescued.left_in_store {
+                0 => String::new(),
+                count => format!(
+                    "Not saved: {count} offline message(s) in PostgreSQL, or in a store that cannot be read\n"
+                ),
+            };
+            format!("{skipped}{left}Success: saved {stanzas} queued stanza(s) to {file}\n")
         })
     }
 }

@@ -21,7 +21,7 @@ modules! {
     last_activity::LastActivity,
     presence::Presence,
     push::Push(Command),
-    offline::Offline,
+    offline::Offline(Command),
     delivery::Delivery,
     private_xml::PrivateXml,
     password::Password(Command),
@@ -41,6 +41,7 @@ modules! {
     disabled_chat::DisabledChat,
     sizing::Sizing,
     shares::Shares,
+    offload::Offload,
     store::Store(Command),
 }
 

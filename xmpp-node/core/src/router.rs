@@ -93,7 +93,9 @@ pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};
 use sessions::copies::Copies;
 pub use sessions::item::Item;
+pub(crate) use sessions::item::ItemHead;
 pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
+pub(crate) use sessions::queue::Load;
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
 pub use shares::GUESTS;
@@ -266,11 +268,11 @@ impl Router {
         self.ledger
     }
 
-    /// Accepted stanzas that still wait in a queue, counted in the queues themselves.
+    /// Accepted stanzas that still wait in a queue, or in the store, counted there.
     #[must_use]
     pub fn queued(&self) -> u64 {
         let sessions = self.sessions.values().map(|it| it.queue.originals());
-        sessions.sum::<u64>() + self.users.totals().offline_originals
+        sessions.sum::<u64>() + self.offline_originals()
     }
 
     /// Sums over all users, which are kept up to date.

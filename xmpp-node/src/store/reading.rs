@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use xmpp_core::modules::store::{Answer, Collection, Failure, Query, journal};
+use xmpp_core::modules::store::{Answer, Collection, Failure, Query, Row, journal};
 use xmpp_store::{Batch, Database, Error, QUERY_TIME};
 
 use super::external::External;
@@ -30,6 +30,24 @@ impl Store {
     pub async fn query(&self, cursor: u64, query: Query) -> Answer {
         self.query_until(cursor, &query, Instant::now() + QUERY_TIMEOUT)
             .await
+    }
+
+    /// All pages of a query. The caller must know a bound for them.
+    pub(crate) async fn query_all(
+        &self,
+        cursor: u64,
+        mut query: Query,
+    ) -> Result<Vec<Row>, Failure> {
+        let mut rows = Vec::new();
+        loop {
+            let page = self.query(cursor, query.clone()).await?;
+            let last = page.rows.last().filter(|_| !page.is_complete);
+            query.after = last.map(|it| it.id).into_iter().collect();
+            rows.extend(page.rows);
+            if query.after.is_empty() {
+                return Ok(rows);
+            }
+        }
     }
 
     pub(super) async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {

@@ -137,6 +137,17 @@ impl Sqlite {
         })
     }
 
+    /// Answers a query from the store in a directory without writing to it. Its node may be running.
+    ///
+    /// # Errors
+    /// The file does not exist or cannot be read.
+    pub fn query_directory(directory: &Path, query: &Query) -> Result<Answer, Error> {
+        let path = directory.join(Self::FILE);
+        let mut connection = connect(&path, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
+        connection.execute_batch("BEGIN")?;
+        reading::query(&mut connection, query, QUERY_TIME)
+    }
+
     fn wal(&self) -> PathBuf {
         self.path.with_extension("sqlite-wal")
     }

@@ -42,6 +42,12 @@ pub(crate) enum Event<'a> {
     Answered(&'a Lookup, &'a Answer),
     /// A node has read the rows for the lookup with this number, and proposed only their [outline](super::Module::outline).
     Deferred(&'a Lookup, u64, &'a Page),
+    /// A store has answered a lookup that has a [purpose](Lookup::purpose).
+    Loaded(&'a Lookup, &'a Answer),
+    /// The cluster has got a store.
+    StoreStarted,
+    /// Data of this user or room may move from memory to the store now.
+    Offload(BareJid<'a>),
     /// A domain of users has got new settings, or was removed.
     DomainChanged(&'a str),
     /// The erasure of a target takes a step. The module that has its data acts on it.

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::accounts::{self, DisabledBy};
 use super::archive::{self, StoredMessage};
+use super::offline::{self, Backlog};
+use super::store::{PAGE_BYTES, Row};
 use super::upload::{self, FileId, Head};
 use super::{incarnation, push};
 use crate::jid::Jid;
@@ -47,6 +49,35 @@ pub enum Object {
     File(FileId, Head),
     /// All offline messages, or those from one bare JID or domain. Their senders get errors.
     OfflineMessages(Option<Jid>),
+    /// Offline messages in the store, which the other objects do not reach: the heads of their rows, as read with this cursor.
+    StoredOfflineMessages(u64, Vec<Row>),
+}
+
+impl Object {
+    /// The offline messages of this object among rows that were read with this cursor, or as many as fit into one command.
+    #[must_use]
+    pub fn among(&self, cursor: u64, rows: &[Row]) -> Option<Self> {
+        let is_chosen = |row: &&Row| Backlog::item(row).is_some_and(|it| self.includes(&it.stanza));
+        let (mut heads, mut bytes) = (Vec::new(), 0);
+        for head in rows.iter().filter(is_chosen).map(Backlog::head) {
+            bytes += head.data.0.len();
+            heads.push(head);
+            if bytes >= PAGE_BYTES {
+                break;
+            }
+        }
+        (!heads.is_empty()).then_some(Self::StoredOfflineMessages(cursor, heads))
+    }
+
+    fn includes(&self, offline_message: &RoutedStanza) -> bool {
+        match self {
+            Self::Message(message) => message.is(offline_message),
+            Self::OfflineMessages(sender) => sender
+                .as_ref()
+                .is_none_or(|it| is_from(offline_message, it)),
+            Self::File(..) | Self::StoredOfflineMessages(..) => false,
+        }
+    }
 }
 
 /// The number of all deletions so far.
@@ -127,13 +158,16 @@ impl Module for Abuse {
                 return Err(ConfigureError::Changed);
             }
             Command::Delete { owner, object, .. } => {
-                let existed = owner.entity().is_some_and(|owner| match &object {
+                let owner = owner.entity().ok_or(ConfigureError::Unknown)?;
+                let existed = match &object {
                     Object::Message(message) => archive::delete(cx, owner, message),
                     Object::File(file, head) => upload::delete(cx, owner, *file, head),
-                    Object::OfflineMessages(sender) => cx.bounce_stored(owner, |it| {
-                        sender.as_ref().is_none_or(|sender| is_from(it, sender))
-                    }),
-                });
+                    Object::OfflineMessages(_) => cx.bounce_stored(owner, |it| object.includes(it)),
+                    Object::StoredOfflineMessages(cursor, heads) => {
+                        offline::delete(cx, owner, *cursor, heads)?;
+                        true
+                    }
+                };
                 if !existed {
                     return Err(ConfigureError::Unknown);
                 }

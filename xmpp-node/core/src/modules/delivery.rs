@@ -31,7 +31,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
-use crate::router::{Effects, Item, Level, Router, SessionId};
+use crate::router::{Effects, Item, Level, Router, SessionId, User};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
@@ -78,7 +78,8 @@ impl Module for Delivery {
         let mut stored = Vec::new();
         for item in items.drain(..) {
             // Behind a message that is stored, all are stored, so that the order is kept.
-            let best = direct_recipient(cx, user).filter(|_| stored.is_empty());
+            let best = offline::best_resource(cx, user)
+                .filter(|_| stored.is_empty() && !offline::has_messages(cx, user));
             stored.extend(redirect(cx, user, best, item));
         }
         cx.store_again(user, stored);
@@ -130,7 +131,8 @@ fn to_client(
     if cx.is_half_full(to) && stanza.is_chat_state() {
         return Outcome::Discarded;
     }
-    let outcome = cx.deliver(sender, to, carbons::as_delivered(cx, stanza.clone()));
+    let outcome = offline::hold(cx, to, stanza)
+        .unwrap_or_else(|| cx.deliver(sender, to, carbons::as_delivered(cx, stanza.clone())));
     if matches!(outcome, Outcome::Queued) {
         carbons::copy_received(cx, sender, to, stanza);
     }
@@ -156,9 +158,10 @@ fn to_all(
     cx.deliver(sender, *first, stanza.clone())
 }
 
-/// The best resource, unless offline messages must be delivered first.
+/// The best resource, unless offline messages must be delivered first. With stored ones, [`offline::hold`] decides that.
 fn direct_recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
-    router.account(user).filter(|it| it.offline.is_empty())?;
+    let is_open = |it: &&User| it.offline.is_empty() || offline::has_stored(router, user);
+    router.account(user).filter(is_open)?;
     offline::best_resource(router, user)
 }
 

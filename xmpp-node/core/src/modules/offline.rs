@@ -1,17 +1,30 @@
 //! Offline messages (XEP-0160): which messages wait for a user without an available resource, and when they are delivered.
 //!
-//! The queue and its bounds belong to the kernel, since its stanzas are accepted ones.
+//! The queue and its bounds belong to the kernel, since its stanzas are accepted ones. If the cluster has a store, the queue moves there
+//! (`storage`), and memory keeps only a summary (`backlog`). While a client fetches stored messages, later ones from the same senders wait
+//! in the queue. The stored messages of a removed user are returned to their senders (`removal`).
 
-use super::{carbons, presence};
+mod backlog;
+mod removal;
+mod storage;
+
+pub use self::backlog::Backlog;
+pub(crate) use self::removal::unreturned;
+pub use self::removal::{Command, next_return};
+pub(super) use self::storage::delete;
+use super::store::{self, Owners};
+use super::{carbons, offload, presence};
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
-use crate::module::{Event, Module, NoCommand, Outcome};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Event, Module, Outcome};
 use crate::ns;
-use crate::router::{Effects, Level, Router, SessionId};
+use crate::router::{ConfigureError, Effects, Item, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Offline;
+pub(crate) struct Offline(());
+
+const THIS: Offline = Offline(());
 
 impl Module for Offline {
     const SINCE: Level = Level(0);
@@ -22,28 +35,62 @@ impl Module for Offline {
         (334, "Message Processing Hints"),
     ];
 
-    type State = ();
-    type User = ();
+    type State = removal::Returns;
+    type User = Backlog;
     type Session = ();
-    type Command = NoCommand;
+    type Command = Command;
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        let (Event::Bound(session) | Event::Deliverable(session)) = event else {
-            return;
-        };
-        let name = cx.session(session).map(|it| &it.name);
-        let client = name
-            .filter(|it| it.entity().is_some_and(|user| has_messages(cx, user)))
-            .cloned();
-        let Some(user) = client.as_ref().and_then(|it| it.entity()) else {
-            return;
-        };
-        if matches!(event, Event::Bound(_)) {
-            // Messages for this full JID are older than whatever is sent to it from now on.
-            cx.flush_addressed(user, session);
-        } else {
-            deliver(cx, user);
+        match event {
+            Event::Bound(session) | Event::Deliverable(session) => {
+                let name = cx.session(session).map(|it| &it.name);
+                let client = name
+                    .filter(|it| it.entity().is_some_and(|user| has_messages(cx, user)))
+                    .cloned();
+                let Some(user) = client.as_ref().and_then(|it| it.entity()) else {
+                    return;
+                };
+                if matches!(event, Event::Bound(_)) && !offload::is_on(cx) {
+                    // Messages for this full JID are older than whatever is sent to it from now on.
+                    cx.flush_addressed(user, session);
+                } else {
+                    deliver(cx, user);
+                }
+            }
+            Event::Offload(user) if has_messages(cx, user) => match recipient(cx, user) {
+                Some(session) => {
+                    flush(cx, user);
+                    storage::fetch(cx, user, session);
+                }
+                None => storage::write(cx, user),
+            },
+            Event::Loaded(lookup, answer) => {
+                let user: Option<Jid> = lookup.purpose(THIS);
+                let Some(user) = user.as_ref().and_then(Jid::entity) else {
+                    return;
+                };
+                if storage::read(cx, user, lookup, answer) {
+                    deliver(cx, user);
+                } else {
+                    flush(cx, user);
+                    offload::schedule(cx, user, offload::RETRY);
+                }
+            }
+            _ => {}
         }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        removal::continue_with(cx, command)
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, backlog: Backlog) {
+        removal::begin(cx, &backlog);
+    }
+
+    fn collections(router: &Router, owners: &mut Owners) {
+        owners.add_users(router, |it| Some(backlog(router, it).collection()?.number));
+        owners.numbers.extend(removal::collections(router));
     }
 }
 
@@ -82,25 +129,114 @@ impl Policy {
 /// Stores an accepted message of type `chat` or `normal`, if its content allows that.
 pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
     match Policy::of_content(cx, message) {
-        Policy::Store => cx.store(user, carbons::as_delivered(cx, message.clone())),
-        Policy::Bounce => Outcome::Error(StanzaCondition::ServiceUnavailable),
-        Policy::Discard => Outcome::Discarded,
+        Policy::Store => {}
+        Policy::Bounce => return Outcome::Error(StanzaCondition::ServiceUnavailable),
+        Policy::Discard => return Outcome::Discarded,
     }
+    if !offload::is_on(cx) {
+        let message = carbons::as_delivered(cx, message.clone());
+        return cx.store(user, message);
+    }
+    // The sender is charged for the row in the archive. Nodes remove the ids that senders write in the name of a user.
+    let is_archived = message.children().next().is_some_and(|it| {
+        it.is("stanza-id", ns::STANZA_ID) && it.value("by").as_deref() == Some(user.as_str())
+    });
+    let message = carbons::as_delivered(cx, message.clone());
+    let bytes = message.bytes.len() as u64;
+    let outcome = match is_archived {
+        true => cx.store(user, message),
+        false => store::within_quota(cx, bytes, |cx| cx.store(user, message)),
+    };
+    storage::schedule(cx, user);
+    outcome
+}
+
+/// Queues an accepted message for a client behind the earlier ones of its sender, if those are still being fetched.
+pub(super) fn hold(cx: &mut Effects<'_>, to: SessionId, message: &RoutedStanza) -> Option<Outcome> {
+    let client = &cx.session(to).filter(|_| offload::is_on(cx))?.name;
+    let user = client.entity()?;
+    let account = cx.account(user)?;
+    account.offline_backlog().summary.as_ref()?;
+    let earlier = account.offline_backlog().of_sender(message).stanzas
+        + account.offline.share_of_sender(message).stanzas;
+    if earlier == 0 || Policy::of_type(message) != Policy::Store || recipient(cx, user).is_none() {
+        return None;
+    }
+    let (client, message) = (client.clone(), carbons::as_delivered(cx, message.clone()));
+    Some(cx.store(client.entity()?, message))
 }
 
 /// Delivers the user's offline messages, if a resource is available.
 pub(super) fn deliver(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    if has_messages(cx, user)
-        && let Some(best) = best_resource(cx, user)
-    {
+    if !has_messages(cx, user) {
+        return;
+    }
+    if offload::is_on(cx) {
+        flush(cx, user);
+        let is_stalled = backlog(cx, user)
+            .summary
+            .as_ref()
+            .is_some_and(|it| it.is_stalled);
+        match recipient(cx, user) {
+            // Otherwise each acknowledgement would repeat the lookup.
+            Some(_) if is_stalled => offload::schedule(cx, user, offload::RETRY),
+            Some(session) => storage::fetch(cx, user, session),
+            None => storage::schedule(cx, user),
+        }
+    } else if let Some(best) = best_resource(cx, user) {
         cx.flush(user, best);
     }
 }
 
-fn has_messages(router: &Router, user: BareJid<'_>) -> bool {
+/// Delivers the queued messages that need not wait for stored ones: each to the client that it names, or else to the best resource.
+fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    let Some(account) = cx.account(user) else {
+        return;
+    };
+    if account.sessions.is_empty() || account.offline.is_empty() {
+        return;
+    }
+    let (best, backlog) = (best_resource(cx, user), account.offline_backlog().clone());
+    let fetched = recipient(cx, user).and(backlog.summary.as_ref());
+    let sessions = account.sessions.clone();
+    cx.flush_each(user, |item: &Item| {
+        // While the store fails, the order is only kept for each sender.
+        let waits = fetched.is_some_and(|it| {
+            item.position() >= it.first
+                && (!it.is_stalled || backlog.of_sender(&item.stanza).stanzas > 0)
+        });
+        let named = || sessions.get(item.stanza.to()?.split_once('/')?.1).copied();
+        (!waits).then(|| named().or(best))?
+    });
+}
+
+/// A session that takes stored messages: the best resource, or else a client that some of them name.
+fn recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
+    let is_named = |id: &SessionId| {
+        let client = router.session(*id).map(|it| it.name.as_str());
+        client.is_some_and(|it| backlog(router, user).of_address(it).stanzas > 0)
+    };
+    best_resource(router, user).or_else(|| router.sessions_of(user).into_iter().find(is_named))
+}
+
+fn backlog<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Backlog {
+    static EMPTY: Backlog = Backlog {
+        collection: 0,
+        summary: None,
+    };
+    router.user_state(THIS, user).unwrap_or(&EMPTY)
+}
+
+/// Whether the store has offline messages of a user.
+pub(super) fn has_stored(router: &Router, user: BareJid<'_>) -> bool {
+    backlog(router, user).summary.is_some()
+}
+
+/// Whether the queue or the store has offline messages of a user.
+pub(super) fn has_messages(router: &Router, user: BareJid<'_>) -> bool {
     router
         .account(user)
-        .is_some_and(|it| !it.offline.is_empty())
+        .is_some_and(|it| !it.offline.is_empty() || it.offline_backlog().summary.is_some())
 }
 
 /// The resource that receives a message to the bare JID. The header of `delivery` has the rule.

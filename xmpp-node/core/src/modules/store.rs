@@ -4,13 +4,14 @@
 //!   *cursor*. The leader trims the journal up to what enough stores have synced. So each record is in the journal or in a store.
 //! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
 //!   module gets as [`Event::Answered`]. The first answer counts. Rows that a module only passes on to a client stay out of the log:
-//!   see [`Deferred`].
+//!   see [`Deferred`]. Rows that return to the state are fetched by [`load`].
 //!
 //! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that they keep no message out: [`LOOKUPS`] and
 //! [`LOOKUP_LIMITS`].
 
 mod access;
 mod deferred;
+mod loads;
 mod model;
 mod owners;
 mod query;
@@ -23,10 +24,11 @@ use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
     append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, reply, row_id,
-    secret,
+    secret, within_quota,
 };
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
+pub(super) use self::loads::{load, loads};
 pub use self::model::Model;
 pub use self::owners::Owners;
 pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
@@ -305,12 +307,12 @@ impl Module for Store {
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
-            Command::Start(key) => cx.change_state(THIS, |it| {
-                it.settings.get_or_insert(Settings {
-                    key,
-                    backend: Vec::new(),
-                });
-            }),
+            Command::Start(_) if is_on(cx) => {}
+            Command::Start(key) => {
+                let backend = Vec::new();
+                cx.change_state(THIS, |it| it.settings = Some(Settings { key, backend }));
+                cx.emit(Event::StoreStarted);
+            }
             Command::Switch(_, _, cursor) if cursor < journal(cx).trimmed => {
                 return Err(ConfigureError::Changed);
             }
@@ -343,7 +345,11 @@ impl Module for Store {
             }
             Command::Answer(session, number, answer) => {
                 if let Some(lookup) = end_lookup(cx, session, number) {
-                    cx.on_behalf_of(session, |cx| cx.emit(Event::Answered(&lookup, &answer)));
+                    let event = match lookup.is_load() {
+                        true => Event::Loaded(&lookup, &answer),
+                        false => Event::Answered(&lookup, &answer),
+                    };
+                    cx.on_behalf_of(session, |cx| cx.emit(event));
                 }
             }
             // The lookup stays, so its node answers it again.

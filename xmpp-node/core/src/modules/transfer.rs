@@ -5,12 +5,15 @@
 //! users, and for rooms, it only adds what is missing.
 
 mod part;
+mod stored;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::part::Part;
+use self::stored::waiting_key;
+pub use self::stored::{StoredRows, drop_waiting, stored};
 pub use super::archive::transfer::Message;
 pub use super::muc::transfer::RoomData;
 use super::muc::{self, RoomEvent};
@@ -23,11 +26,11 @@ use super::{accounts, archive, blocking, offline, pep, roster, shared_roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router, Shared,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router, Shared,
     checksum,
 };
 use crate::scram::Hash;
-use crate::stanza::{Kind, RoutedStanza};
+use crate::stanza::Kind;
 use crate::tag::parsed;
 pub use crate::user_list::Tally;
 
@@ -207,18 +210,20 @@ pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
     archive::transfer::collection(router, owner)
 }
 
-/// All that a user or a room has, but for credentials and archive; `None` if there is no such owner.
+/// All that a user or a room has, but for credentials and archive; `None` if there is no such owner. `rows` answer the queries of
+/// [`stored()`].
 #[must_use]
-pub fn export(router: &Router, owner: BareJid<'_>) -> Option<Vec<Part<Text>>> {
+pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<Vec<Part<Text>>> {
     let mut waiting = None;
     let mut parts = match muc::transfer::export(router, owner) {
         Some(room) => vec![Part::Room(room.into())],
         None => {
             let user = router.account(owner).filter(|it| !it.is_temporary())?;
-            let messages = user
-                .offline
-                .items()
-                .filter(|it| it.stanza.kind == Kind::Message);
+            let stored = rows.of(user.backlog().query());
+            let mut items: Vec<_> = stored.iter().filter_map(offline::Backlog::item).collect();
+            items.extend(user.offline.items().cloned());
+            items.sort_by_key(Item::position);
+            let messages = items.iter().filter(|it| it.stanza.kind == Kind::Message);
             waiting = Some(Part::Waiting(
                 messages
                     .map(|it| Message::new(String::new(), it.stamp, &it.stanza))
@@ -350,14 +355,7 @@ fn add_waiting(
         .account(user)
         .into_iter()
         .flat_map(|it| it.offline.items());
-    let name = |time, stanza: &RoutedStanza| {
-        (
-            time,
-            stanza.id().map(String::from),
-            stanza.from().map(String::from),
-        )
-    };
-    let waiting: BTreeSet<_> = items.map(|it| name(it.stamp, &it.stanza)).collect();
+    let waiting: BTreeSet<_> = items.map(|it| waiting_key(it.stamp, &it.stanza)).collect();
     for message in messages {
         let stanza = message.stanza();
         let mut sum = checksum(&(&message.time, &stanza));
@@ -371,7 +369,7 @@ fn add_waiting(
         {
             continue;
         }
-        if !waiting.contains(&name(message.time, &stanza))
+        if !waiting.contains(&waiting_key(message.time, &stanza))
             && !cx.store_imported(user, stanza, message.time)
         {
             done = Err(ConfigureError::Full);

@@ -162,8 +162,8 @@ impl Router {
             return Err(ConfigureError::Unknown);
         }
         // Queues that are far beyond their limits would have no space for errors.
-        let sessions = self.sessions.values().map(|it| &it.queue);
-        let mut queues = sessions.chain(self.users.values().map(|it| &*it.offline));
+        let sessions = self.sessions.values().map(|it| it.queue.load());
+        let mut queues = sessions.chain(self.users.values().map(User::offline_load));
         let is_below =
             |new: Option<u64>, old: u64, used: u64| new.is_some_and(|new| new < old.min(used));
         let old = self.limits;
@@ -172,8 +172,8 @@ impl Router {
                 is_below(
                     change.queue_stanzas.map(u64::from),
                     old.queue_stanzas.into(),
-                    it.len() as u64,
-                ) || is_below(change.queue_bytes, old.queue_bytes, it.cost())
+                    it.stanzas,
+                ) || is_below(change.queue_bytes, old.queue_bytes, it.bytes)
             })
         {
             return Err(ConfigureError::InUse);

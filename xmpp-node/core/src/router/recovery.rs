@@ -92,10 +92,12 @@ impl Router {
         let mut start = 0;
         self.former.retain(|(_, end)| {
             let entries = std::mem::replace(&mut start, *end)..*end;
-            queues
-                .clone()
-                .flat_map(Queue::items)
-                .any(|item| entries.contains(&item.index))
+            let mut items = queues.clone().flat_map(Queue::items);
+            items.any(|item| entries.contains(&item.index))
+                || self
+                    .users
+                    .values()
+                    .any(|it| it.offline_backlog().overlaps(&entries))
         });
     }
 

@@ -579,7 +579,10 @@ fn check_consistency(router: &Router) {
         };
         let mut there = user.sessions.values().filter(|id| available(id)).peekable();
         assert!(
-            offline.is_empty() || there.peek().is_none() || there.any(busy),
+            offline.is_empty()
+                || user.backlog().query().is_some()
+                || there.peek().is_none()
+                || there.any(busy),
             "what waits for a user who is there comes with the next confirmation"
         );
         bytes += offline.cost();

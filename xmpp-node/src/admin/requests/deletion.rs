@@ -7,10 +7,11 @@ mod messages;
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::{self, Command, Object};
-use xmpp_core::modules::store::{self, Failure, Page, Query};
+use xmpp_core::modules::store::{self, Failure, Page, Query, Row};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
+use super::export::no_store;
 use super::rooms::normalised;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
@@ -47,20 +48,80 @@ impl Node {
     where
         F: Future<Output = Result<(Jid, Object, T), AdminError>>,
     {
+        let mut was_stored = false;
         loop {
             let expected = abuse::deletions(&self.streams.applied.router());
             let (owner, object, found) = find().await?;
-            let command = Command::Delete {
-                owner,
-                object,
-                expected,
-            }
-            .into();
-            match self.configure_at_level(&command, Level::V0_4).await {
-                Ok(()) => return Ok(found),
-                Err(ConsensusError::Refused(ConfigureError::Changed)) => {}
-                Err(ConsensusError::Refused(ConfigureError::Unknown)) => return Err(missing),
+            was_stored |= self.delete_stored_offline(&owner, &object).await?;
+            let existed = match self.delete(&owner, object.clone(), expected).await {
+                Ok(()) => true,
+                Err(ConsensusError::Refused(ConfigureError::Changed)) => continue,
+                Err(ConsensusError::Refused(ConfigureError::Unknown)) => false,
                 Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+            };
+            // Messages may have moved to the store between the two steps.
+            was_stored |= self.delete_stored_offline(&owner, &object).await?;
+            return (existed || was_stored).then_some(found).ok_or(missing);
+        }
+    }
+
+    /// Deletes the offline messages of an object that have moved to the store, and returns whether there were any.
+    async fn delete_stored_offline(
+        &self,
+        owner: &Jid,
+        object: &Object,
+    ) -> Result<bool, AdminError> {
+        let mut existed = false;
+        loop {
+            let expected = abuse::deletions(&self.streams.applied.router());
+            let (cursor, rows) = self.stored_offline_messages(owner).await?;
+            let Some(stored) = object.among(cursor, &rows) else {
+                return Ok(existed);
+            };
+            match self.delete(owner, stored, expected).await {
+                Ok(()) => existed = true,
+                Err(ConsensusError::Refused(ConfigureError::Changed | ConfigureError::Unknown)) => {
+                }
+                Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+            }
+        }
+    }
+
+    async fn delete(
+        &self,
+        owner: &Jid,
+        object: Object,
+        expected: u64,
+    ) -> Result<(), ConsensusError> {
+        let command = Command::Delete {
+            owner: owner.clone(),
+            object,
+            expected,
+        };
+        self.configure_at_level(&command.into(), Level::V0_4).await
+    }
+
+    /// The rows of a user's offline messages in the store, and the cursor with which they were read.
+    pub(super) async fn stored_offline_messages(
+        &self,
+        user: &Jid,
+    ) -> Result<(u64, Vec<Row>), AdminError> {
+        loop {
+            let (cursor, query) = {
+                let router = self.streams.applied.router();
+                let query = router
+                    .user(user.as_str())
+                    .and_then(|it| it.offline_backlog().query());
+                (store::journal(&router).last(), query)
+            };
+            let Some(query) = query else {
+                return Ok((cursor, Vec::new()));
+            };
+            match self.streams.store.query_all(cursor, query).await {
+                Ok(rows) => return Ok((cursor, rows)),
+                // A client has fetched a page meanwhile.
+                Err(Failure::NotFound) => {}
+                Err(Failure::Unavailable) => return Err(no_store()),
             }
         }
     }

@@ -86,7 +86,7 @@ fn survey(
         let is_erased = users.contains(jid.as_str()) || domains.contains(jid.domain());
         if is_erased {
             size.users += 1;
-            size.waiting += user.offline.len() as u64;
+            size.waiting += user.offline_messages();
             erased_users.push(jid);
         }
         add_archive(jid, is_erased);

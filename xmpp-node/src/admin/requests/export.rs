@@ -7,7 +7,7 @@ use base64::prelude::BASE64_STANDARD;
 use secrecy::ExposeSecret as _;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Collection, Failure, Query, RowId};
-use xmpp_core::modules::transfer::{self, Part, Text};
+use xmpp_core::modules::transfer::{self, Part, StoredRows, Text};
 use xmpp_core::modules::{accounts, shared_roster};
 use xmpp_core::router::Router;
 use xmpp_core::scram::{Credentials, Hash};
@@ -46,16 +46,14 @@ impl Node {
                 ));
             }
         };
-        let (parts, user, collection, cursor) = {
+        let parts = match row {
+            Some(_) => Vec::new(),
+            None => self.exported_parts(owner).await?.ok_or_else(unknown)?,
+        };
+        let (user, collection, cursor) = {
             let router = self.streams.applied.router();
-            let parts = if row.is_some() {
-                Vec::new()
-            } else {
-                transfer::export(&router, owner).ok_or_else(unknown)?
-            };
             let user = self.user_data(&router, owner).filter(|_| after.is_none());
             (
-                parts,
                 user,
                 transfer::archive_of(&router, owner),
                 store::journal(&router).last(),
@@ -93,6 +91,33 @@ impl Node {
             page.next = next.map(|it| it.to_string());
         }
         Ok(page)
+    }
+
+    /// The parts of an owner; `None` if there is no such owner. It reads again if data has moved from or to the store meanwhile.
+    async fn exported_parts(
+        &self,
+        owner: BareJid<'_>,
+    ) -> Result<Option<Vec<Part<Text>>>, AdminError> {
+        let (mut read, mut rows) = (Vec::new(), StoredRows::default());
+        loop {
+            let cursor = {
+                let router = self.streams.applied.router();
+                let needed = transfer::stored(&router, owner);
+                if needed == read {
+                    return Ok(transfer::export(&router, owner, &rows));
+                }
+                read = needed;
+                store::journal(&router).last()
+            };
+            for (query, _) in read.clone() {
+                let collection = query.collection;
+                match self.streams.store.query_all(cursor, query).await {
+                    Ok(all) => drop(rows.0.insert(collection, all)),
+                    Err(Failure::NotFound) => read.clear(),
+                    Err(Failure::Unavailable) => return Err(no_store()),
+                }
+            }
+        }
     }
 
     fn user_data(&self, router: &Router, user: BareJid<'_>) -> Option<api::UserData> {
@@ -229,7 +254,7 @@ impl Node {
     }
 }
 
-fn no_store() -> AdminError {
+pub(super) fn no_store() -> AdminError {
     AdminError::new(
         ErrorCode::Unavailable,
         "owner: no message store is available",

@@ -128,7 +128,13 @@ impl Node {
             let owner = owner.clone();
             let kind = match &mut command {
                 Command::User(..) => Kind::User,
-                Command::Add(_, part) => Kind::Part(bounds(part)),
+                Command::Add(_, part) => {
+                    if let Part::Waiting(messages) = part {
+                        let (_, rows) = self.stored_offline_messages(&owner).await?;
+                        transfer::drop_waiting(messages, &rows);
+                    }
+                    Kind::Part(bounds(part))
+                }
                 Command::Archive(_, expected, messages) => {
                     // What the archive has must be known before its next messages are chosen.
                     if window.owners.contains(&owner) {

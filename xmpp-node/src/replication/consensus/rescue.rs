@@ -2,9 +2,10 @@
 //!
 //! It changes nothing in the directory and takes no lock, so it needs no quorum, and the node may run or not. It applies the
 //! whole log to the snapshot. If the node has stopped because its state differs, entries of another log may have removed
-//! stanzas from its queues just before; so those that waited at the last good comparison are included.
+//! stanzas from its queues just before; so those that waited at the last good comparison are included. Offline messages that have
+//! moved to the store are read from the node's SQLite file.
 //!
-//! Bounds: it needs as much memory as the node does for its state and its log.
+//! Bounds: it needs as much memory as the node does for its state and its log, and for all offline messages.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,17 +18,20 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::Serialize;
 use tracing::warn;
-use xmpp_core::router::{Queue, Router};
+use xmpp_core::modules::offline::Backlog;
+use xmpp_core::modules::store::{Change, Query, journal};
+use xmpp_core::router::{Item, Router};
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
+use xmpp_store::Sqlite;
 
 use super::divergence::Record;
 use super::log::{self, LogError};
 use super::snapshot::SnapshotStore;
 use super::types::Payload;
 use crate::replication::poison::{self, Fault, Guard, Halt};
-use crate::security::identity::sync_parent;
+use crate::security::identity::{STORE, sync_parent};
 
 /// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed on, such as those of rooms.
 #[derive(Debug, Default)]
@@ -40,6 +44,8 @@ pub struct Rescued {
     pub incomplete: Option<String>,
     /// The steps that failed and were left out, apart from those that the cluster has skipped.
     pub skipped: Vec<Fault>,
+    /// The offline messages that are in a store outside of the directory, or in one that cannot be read.
+    pub left_in_store: u64,
 }
 
 #[derive(Debug)]
@@ -105,7 +111,7 @@ impl Rescued {
                 break;
             }
             if intact.is_some_and(|intact| index == first.max(intact + 1)) {
-                rescued.gather(&router);
+                rescued.gather(&router, dir);
             }
             if let Payload::Normal(batch) = &entry.payload {
                 match guard.apply(&mut router, (index, &batch.0), &mut Vec::new(), &mut ()) {
@@ -119,7 +125,7 @@ impl Rescued {
             }
             rescued.index = index;
         }
-        rescued.gather(&router);
+        rescued.gather(&router, dir);
         Ok(Ok(rescued))
     }
 
@@ -166,19 +172,33 @@ impl Rescued {
         written.and_then(|()| sync_parent(path))
     }
 
-    fn gather(&mut self, router: &Router) {
+    fn gather(&mut self, router: &Router, dir: &Path) {
         for (_, session) in router.sessions() {
-            self.gather_queue(router, session.name.as_str(), &session.queue);
+            let items = session.queue.after(session.queue.confirmed());
+            self.gather_items(router, session.name.as_str(), items);
         }
-        for (name, user) in router.users().filter(|(_, user)| !user.offline.is_empty()) {
+        self.left_in_store = 0;
+        for (name, user) in router.users().filter(|(_, it)| it.offline_messages() > 0) {
             let address = crate::replication::applied_state::address(name, router.domain());
-            self.gather_queue(router, &address, &user.offline);
+            let query = user.offline_backlog().query();
+            let stored = query.map(|it| stored_items(router, &dir.join(STORE), it));
+            let stored = stored.unwrap_or_default();
+            self.left_in_store += user
+                .offline_backlog()
+                .messages()
+                .saturating_sub(stored.len() as u64);
+            let queued = user.offline.after(user.offline.confirmed());
+            self.gather_items(router, &address, queued.chain(&stored));
         }
     }
 
-    fn gather_queue(&mut self, router: &Router, recipient: &str, queue: &Queue) {
+    fn gather_items<'a>(
+        &mut self,
+        router: &Router,
+        recipient: &str,
+        items: impl Iterator<Item = &'a Item>,
+    ) {
         let recipient: Arc<str> = recipient.into();
-        let items = queue.after(queue.confirmed());
         for item in items.filter(|item| item.original || item.stanza.kind == Kind::Message) {
             let key = (item.index, item.offset, item.stanza.bytes.clone());
             let waiting = self.stanzas.entry(key).or_insert_with(|| Waiting {
@@ -189,6 +209,26 @@ impl Rescued {
             waiting.recipients.insert(Arc::clone(&recipient));
         }
     }
+}
+
+/// The offline messages of one user in the journal, and in the store in this directory as far as it can be read.
+fn stored_items(router: &Router, store: &Path, mut query: Query) -> Vec<Item> {
+    let mut rows = BTreeMap::new();
+    while let Ok(Ok(page)) = Sqlite::query_directory(store, &query) {
+        let last = page.rows.last().filter(|_| !page.is_complete);
+        query.after = last.map(|it| it.id).into_iter().collect();
+        rows.extend(page.rows.into_iter().map(|it| (it.id, it)));
+        if query.after.is_empty() {
+            break;
+        }
+    }
+    for record in journal(router).affecting(query.collection, 0) {
+        match &record.change {
+            Change::Put(_, row) => drop(rows.insert(row.id, row.clone())),
+            erasure => rows.retain(|id, _| !erasure.erases(query.collection, *id)),
+        }
+    }
+    rows.values().filter_map(Backlog::item).collect()
 }
 
 /// Saves the stanzas of the node with this id into a file in its own directory, which nothing deletes by itself. Returns

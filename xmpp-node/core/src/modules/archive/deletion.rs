@@ -31,6 +31,13 @@ pub struct StoredMessage {
     pub row: Option<(Collection, RowId, String)>,
 }
 
+impl StoredMessage {
+    /// Whether a stanza is this message.
+    pub(in crate::modules) fn is(&self, stanza: &RoutedStanza) -> bool {
+        first_id(stanza).as_ref() == Some(&self.id)
+    }
+}
+
 /// A message as an administrator sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundMessage {
@@ -111,7 +118,7 @@ pub(in crate::modules) fn delete(
     message: &StoredMessage,
 ) -> bool {
     let StoredMessage { id, from, to, row } = message;
-    let has_id = |stanza: &RoutedStanza| first_id(stanza).as_ref() == Some(id);
+    let has_id = |stanza: &RoutedStanza| message.is(stanza);
     let row = row
         .as_ref()
         .filter(|(of, ..)| collection(cx, owner) == Some(*of));

@@ -99,6 +99,25 @@ pub(in crate::modules) fn claim(
     cx.claim_in(cx.pool(THIS), (payer, held), bytes as u64, priority)
 }
 
+/// Lets `queue` keep a stanza that will move to the store later, within the daily quota of its sender. A stanza that has a row was charged.
+pub(in crate::modules) fn within_quota(
+    cx: &mut Effects<'_>,
+    bytes: u64,
+    queue: impl FnOnce(&mut Effects<'_>) -> Outcome,
+) -> Outcome {
+    if cx.has_row() || cx.sender().is_none() {
+        return queue(cx);
+    }
+    if let Err(condition) = shares::check_quota(cx, bytes, 0) {
+        return Outcome::Error(condition);
+    }
+    let outcome = queue(cx);
+    if matches!(outcome, Outcome::Queued) {
+        shares::charge_quota(cx, bytes);
+    }
+    outcome
+}
+
 /// Appends a record, and charges the sender for a row. Rows need a [`claim`]; erasures are always taken.
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
     let (now, number) = (cx.now(), journal(cx).last + 1);
@@ -131,10 +150,19 @@ pub(in crate::modules) fn look_up(
     request: &RoutedStanza,
     query: Query,
 ) -> Outcome {
-    if request.bytes.len() > REQUEST_BYTES {
-        return Outcome::Error(StanzaCondition::NotAcceptable);
-    }
     let request = (request.tag_len, Data::copied(&request.bytes));
+    begin(cx, session, request, query).map_or_else(Outcome::Error, |()| Outcome::Handled)
+}
+
+pub(super) fn begin(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    request: (u32, Data),
+    query: Query,
+) -> Result<(), StanzaCondition> {
+    if request.1.0.len() > REQUEST_BYTES {
+        return Err(StanzaCondition::NotAcceptable);
+    }
     let lookup = Lookup {
         session,
         cursor: journal(cx).last(),
@@ -155,9 +183,7 @@ pub(in crate::modules) fn look_up(
                 always
             }
     {
-        return Outcome::Error(
-            cx.exceeds("This session has the maximum number or size of unanswered queries"),
-        );
+        return Err(cx.exceeds("This session has the maximum number or size of unanswered queries"));
     }
     let budget = Budget {
         used: journal(cx).lookup_bytes,
@@ -177,10 +203,8 @@ pub(in crate::modules) fn look_up(
         } else {
             own < always
         };
-        if !is_granted
-            && let Err(condition) = cx.check_share(pool, (&payer, held), Priority::Normal)
-        {
-            return Outcome::Error(condition);
+        if !is_granted {
+            cx.check_share(pool, (&payer, held), Priority::Normal)?;
         }
         cx.change_usage(|it| it.lookups.add(number, payer, "", lookup.size()));
     }
@@ -189,7 +213,7 @@ pub(in crate::modules) fn look_up(
         it.lookup_bytes += lookup.size();
         it.lookups.insert((session, it.counters.1), lookup);
     });
-    Outcome::Handled
+    Ok(())
 }
 
 /// Sends the result or the error that ends the IQ of a lookup.

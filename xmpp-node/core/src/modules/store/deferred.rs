@@ -97,7 +97,7 @@ impl Deferred {
 /// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be proposed.
 #[must_use]
 pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
-    if !may_defer(router, lookup.session) || page.rows.is_empty() {
+    if !may_defer(router, lookup.session) || page.rows.is_empty() || lookup.is_load() {
         return None;
     }
     first!(router, M => M::outline(lookup, page))

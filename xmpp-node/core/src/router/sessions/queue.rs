@@ -49,7 +49,7 @@ impl Load {
         Self { stanzas, bytes }
     }
 
-    fn with(self, other: Self) -> Self {
+    pub(crate) fn with(self, other: Self) -> Self {
         Self {
             stanzas: self.stanzas + other.stanzas,
             bytes: self.bytes + other.bytes,

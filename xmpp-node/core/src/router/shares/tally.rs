@@ -128,6 +128,12 @@ impl<K: Ord + Copy> Leases<K> {
         self.entries.contains_key(&key)
     }
 
+    /// The party that was charged for a thing.
+    pub(in crate::router) fn party(&self, key: K) -> Option<&Party> {
+        let (flow, _) = self.entries.get(&key)?;
+        Some(&self.flows.get(flow)?.party)
+    }
+
     /// The number and the bytes of the things that a party has waiting for a recipient.
     pub(super) fn flow(&self, party: &Party, recipient: &str) -> (u64, u64) {
         let flow = self.flows.get(&checksum(&(party.name(), recipient)));

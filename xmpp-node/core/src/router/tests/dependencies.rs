@@ -31,9 +31,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("presence", "blocking roster"),
     ("last_activity", "presence roster"),
     ("caps", "presence"),
-    ("offline", "carbons presence"),
-    ("delivery", "carbons offline presence"),
     ("incarnation", "roster store"),
+    ("offload", "store"),
+    ("offline", "carbons incarnation offload presence store"),
+    ("delivery", "carbons offline presence"),
     ("muc", "blocking carbons disco erasure incarnation presence"),
     ("jitsi", "disco muc"),
     ("push", "accounts muc"),
@@ -43,7 +44,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "blocking caps disco muc presence private_xml roster store",
     ),
     ("upload", "disco erasure shares store"),
-    ("abuse", "accounts archive incarnation push upload"),
+    ("abuse", "accounts archive incarnation offline push store upload"),
     ("password", "abuse accounts"),
     (
         "transfer",
@@ -68,6 +69,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/shares", "shares"),
     ("router/shares/report", "shares store upload"),
     ("router/users", "incarnation"),
+    ("router/users/offline", "offline"),
 ];
 
 type Graph = BTreeMap<String, BTreeSet<String>>;

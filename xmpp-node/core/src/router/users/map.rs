@@ -30,7 +30,7 @@ pub struct UserTotals {
     pub users: usize,
     /// Their sessions.
     pub sessions: usize,
-    /// The stanzas in their offline queues.
+    /// Their offline messages, in memory and in the store.
     pub offline_stanzas: usize,
     /// Those among them that the ledger counts.
     pub(in crate::router) offline_originals: u64,
@@ -40,15 +40,15 @@ impl UserTotals {
     fn add(&mut self, user: &User) {
         self.users += 1;
         self.sessions += user.sessions.len();
-        self.offline_stanzas += user.offline.len();
-        self.offline_originals += user.offline.originals();
+        self.offline_stanzas += user.offline_messages() as usize;
+        self.offline_originals += user.offline.originals() + user.offline_backlog().messages();
     }
 
     fn subtract(&mut self, user: &User) {
         self.users -= 1;
         self.sessions -= user.sessions.len();
-        self.offline_stanzas -= user.offline.len();
-        self.offline_originals -= user.offline.originals();
+        self.offline_stanzas -= user.offline_messages() as usize;
+        self.offline_originals -= user.offline.originals() + user.offline_backlog().messages();
     }
 }
 

@@ -7,7 +7,9 @@
 //! # Bounds
 //! The queue may take as much space as that of a session. What a sender already has there counts twice, so one sender cannot fill
 //! it. Stanzas that return from an ended session may take as much again. In addition, each user has a share of the space that is
-//! left for all: see `quota`.
+//! left for all: see `quota`. Stanzas that have moved to the store count for the queue and for their sender, but not for that share.
+//!
+//! Length: every change of these queues is here, with the bookkeeping that it needs.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -15,10 +17,11 @@ use std::ops::Deref;
 
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::Outcome;
+use crate::module::{Listed as _, Outcome};
+use crate::modules::offline::{self, Backlog};
 use crate::router::bridges::shared::conversation::Conversation;
 use crate::router::sessions::item::cost_of;
-use crate::router::{Effects, Item, Queue, SessionId};
+use crate::router::{Effects, Item, Load, Position, Queue, Router, SessionId, User};
 use crate::stanza::RoutedStanza;
 
 /// A queue that counts what each sender has in it. All methods that change the queue keep the sums
@@ -37,10 +40,42 @@ pub(crate) struct SenderShare {
     pub(crate) bytes: u64,
 }
 
+impl User {
+    /// The number of offline messages, in memory and in the store.
+    #[must_use]
+    pub fn offline_messages(&self) -> u64 {
+        self.offline_load().stanzas
+    }
+
+    /// The offline messages in the store.
+    #[must_use]
+    pub fn offline_backlog(&self) -> &Backlog {
+        offline::Offline::user(&self.slots)
+    }
+
+    pub(in crate::router) fn offline_load(&self) -> Load {
+        self.offline.load().with(self.offline_backlog().load())
+    }
+}
+
+impl Router {
+    /// The offline messages that the ledger counts, including those of removed users that still await their errors.
+    pub(in crate::router) fn offline_originals(&self) -> u64 {
+        self.users.totals().offline_originals + offline::unreturned(self)
+    }
+}
+
+impl Item {
+    /// Its position in the log.
+    pub(crate) fn position(&self) -> Position {
+        (self.index, self.offset)
+    }
+}
+
 impl Offline {
-    /// The part of the queue that comes from the sender of an item.
-    pub(crate) fn share_of_sender(&self, item: &Item) -> SenderShare {
-        let sender = Conversation::of(&item.stanza);
+    /// The part of the queue that comes from the sender of a stanza.
+    pub(crate) fn share_of_sender(&self, stanza: &RoutedStanza) -> SenderShare {
+        let sender = Conversation::of(stanza);
         self.senders.get(&sender).copied().unwrap_or_default()
     }
 
@@ -65,6 +100,10 @@ impl Offline {
                 entry.remove();
             }
         }
+        if self.queue.is_empty() {
+            // Frees the capacity of both collections.
+            *self = Self::default();
+        }
         Some(item)
     }
 
@@ -81,6 +120,23 @@ impl Offline {
             self.queue.take().into_iter().partition(is_taken);
         self.senders.clear();
         left.into_iter().for_each(|item| self.push(item));
+        taken
+    }
+
+    /// Removes and returns the stanzas at the chosen indices.
+    fn take_at(&mut self, is_taken: impl Fn(usize) -> bool) -> Vec<Item> {
+        let length = self.queue.len();
+        let prefix = (0..length).take_while(|at| is_taken(*at)).count();
+        if !(prefix..length).any(&is_taken) {
+            return (0..prefix).filter_map(|_| self.pop()).collect();
+        }
+        let mut taken = Vec::new();
+        for (at, item) in std::mem::take(self).into_items().into_iter().enumerate() {
+            match is_taken(at) {
+                true => taken.push(item),
+                false => self.push(item),
+            }
+        }
         taken
     }
 
@@ -122,9 +178,10 @@ impl Effects<'_> {
         let item = self.context.item(stanza, true);
         let (cost, limits) = (item.cost(), self.limits);
         let fits = self.users.get(jid).is_some_and(|user| {
-            let own = user.offline.share_of_sender(&item);
-            user.offline.len() as u64 + own.stanzas < u64::from(limits.queue_stanzas)
-                && user.offline.cost() + own.bytes + cost <= limits.queue_bytes
+            let own = user.offline.share_of_sender(&item.stanza);
+            let (all, stored) = (user.offline_load(), self.stored_share(user, &item.stanza));
+            all.stanzas + own.stanzas + stored.stanzas < u64::from(limits.queue_stanzas)
+                && all.bytes + own.bytes + stored.bytes + cost <= limits.queue_bytes
                 && self.personal_bytes() + cost <= limits.state_bytes
                 && self.has_share(jid, own.bytes + cost, self.offline_budget().limit)
         });
@@ -143,6 +200,16 @@ impl Effects<'_> {
         Outcome::Queued
     }
 
+    /// What the sender of a stanza has in the store for a user. All guests count as one sender.
+    fn stored_share(&self, user: &User, stanza: &RoutedStanza) -> Load {
+        let backlog = user.offline_backlog();
+        if backlog.messages() == 0 {
+            return Load::default();
+        }
+        let of_payer = backlog.of_address(self.payer().name());
+        std::cmp::max_by_key(backlog.of_sender(stanza), of_payer, |it| it.stanzas)
+    }
+
     /// Accepts a stanza that another server has got at the time `stamp`, and queues it for a user. Returns whether there was space.
     pub(crate) fn store_imported(
         &mut self,
@@ -152,8 +219,8 @@ impl Effects<'_> {
     ) -> bool {
         let (cost, limits) = (cost_of(&stanza), self.limits);
         let fits = self.users.get(jid).is_some_and(|user| {
-            (user.offline.len() as u64) < u64::from(limits.queue_stanzas)
-                && user.offline.cost() + cost <= limits.queue_bytes
+            user.offline_messages() < u64::from(limits.queue_stanzas)
+                && user.offline_load().bytes + cost <= limits.queue_bytes
                 && self.personal_bytes() + cost <= self.offline_budget().limit
         });
         if fits {
@@ -176,7 +243,7 @@ impl Effects<'_> {
         };
         let most = u64::from(self.limits.queue_stanzas) * 2;
         let most_bytes = self.limits.queue_bytes.saturating_mul(2);
-        let (mut stanzas, before) = (user.offline.len() as u64, user.offline.cost());
+        let (mut stanzas, before) = (user.offline_messages(), user.offline_load().bytes);
         let mut bytes = before;
         let (kept, refused): (Vec<Item>, Vec<Item>) = items.into_iter().partition(|item| {
             let fits = stanzas < most && bytes + item.cost() <= most_bytes;
@@ -262,6 +329,73 @@ impl Effects<'_> {
             .users
             .change(jid, |user| user.offline.merge(left));
         self.mark_delayed(to);
+    }
+
+    /// Moves each stanza from the queue of a user to the session that `target` gives for it, until a session is full.
+    pub(crate) fn flush_each(
+        &mut self,
+        jid: BareJid<'_>,
+        target: impl Fn(&Item) -> Option<SessionId>,
+    ) {
+        let Some(queue) = self.users.get(jid).map(|it| it.offline.queue.clone()) else {
+            return;
+        };
+        let mut moved = Vec::new();
+        for (at, item) in queue.items().enumerate() {
+            let Some(to) = target(item) else { continue };
+            if self.requeue(to, item.clone()).is_err() {
+                break;
+            }
+            moved.push(at);
+        }
+        // Otherwise the change would copy the items.
+        drop(queue);
+        self.take_offline(jid, |at| moved.binary_search(&at).is_ok());
+    }
+
+    /// Removes the stanzas at the chosen indices from the queue of a user. The caller must queue, store or end them.
+    pub(crate) fn take_offline(
+        &mut self,
+        jid: BareJid<'_>,
+        is_taken: impl Fn(usize) -> bool,
+    ) -> Vec<Item> {
+        let users = &mut self.router.users;
+        let taken = users.change(jid, |user| user.offline.take_at(is_taken));
+        let taken = taken.unwrap_or_default();
+        self.router.queued_bytes -= taken.iter().map(Item::cost).sum::<u64>();
+        taken
+    }
+
+    /// Discharges the sender of a stanza that leaves memory, and returns the name of the party that was charged.
+    pub(crate) fn end_lease_of(&mut self, item: &Item) -> Option<String> {
+        let party = self.usage().queued.party(item.position())?;
+        let name = party.name().to_owned();
+        self.router.end_lease(item);
+        Some(name)
+    }
+
+    /// Whether so many bytes may return from the store, for the user of a session.
+    pub(crate) fn has_space_for_offline(&self, session: SessionId, bytes: u64) -> bool {
+        self.has_space_in_state(session, bytes, true)
+    }
+
+    /// Returns stanzas from the store to the queue of a user.
+    pub(crate) fn restore_offline(&mut self, jid: BareJid<'_>, mut items: Vec<Item>) {
+        items.sort_by_key(Item::position);
+        self.router.queued_bytes += items.iter().map(Item::cost).sum::<u64>();
+        self.router
+            .users
+            .change(jid, |user| user.offline.merge(items));
+    }
+
+    /// Counts stanzas from the store that the ledger did not know.
+    pub(crate) fn count_accepted(&mut self, stanzas: u64) {
+        self.router.ledger.accepted += stanzas;
+    }
+
+    /// Counts stanzas in the store that end without an error.
+    pub(crate) fn count_discarded(&mut self, stanzas: u64) {
+        self.router.ledger.discarded += stanzas;
     }
 
     /// Queues an item that the caller removes from the queue of a user, if there is space.

@@ -23,7 +23,7 @@ impl Node {
                 name: router.name_of(jid).to_owned(),
                 jid: jid.to_string(),
                 resources: user.sessions.keys().cloned().collect(),
-                waiting: user.offline.len() as u64,
+                waiting: user.offline_messages(),
             })
         };
         self.page(&Filter::all(), users_after, take).await.0
@@ -141,6 +141,6 @@ fn details(
         directory: account.subject.is_some(),
         keys: keys.map(|(_, name)| name.to_owned()).collect(),
         devices: devices.collect(),
-        waiting: user.offline.len() as u64,
+        waiting: user.offline_messages(),
     }
 }

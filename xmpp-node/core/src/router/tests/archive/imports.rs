@@ -71,7 +71,12 @@ impl Chat {
     /// The sealed credentials of a user, and the names of its contacts.
     fn belongings(&self, user: &str) -> (Vec<u8>, Vec<String>) {
         let router = &self.harness.router;
-        let parts = transfer::export(router, BareJid::of(user).expect("bare")).expect("a user");
+        let parts = transfer::export(
+            router,
+            BareJid::of(user).expect("bare"),
+            &transfer::StoredRows::default(),
+        )
+        .expect("a user");
         let contacts = parts.into_iter().flat_map(|it| {
             if let Part::Contacts(all) = it {
                 all

@@ -55,7 +55,11 @@ fn a_repeated_import_needs_no_more_space_and_keeps_what_was_published_here() {
     let exported = |chat: &Chat, user| {
         format!(
             "{:?}",
-            transfer::export(&chat.harness.router, BareJid::of(user).expect("bare"))
+            transfer::export(
+                &chat.harness.router,
+                BareJid::of(user).expect("bare"),
+                &transfer::StoredRows::default()
+            )
         )
     };
     chat.import_user(EVE, b"move", "New");
@@ -97,7 +101,11 @@ fn a_user_whom_a_directory_has_added_gets_the_newer_data_but_no_password() {
 
     chat.say("bob", "presence", &format!("to='{EVE}' type='subscribe'>"));
     chat.import_user(EVE, b"move", "Newer");
-    let all = transfer::export(&chat.harness.router, BareJid::of(EVE).expect("bare"));
+    let all = transfer::export(
+        &chat.harness.router,
+        BareJid::of(EVE).expect("bare"),
+        &transfer::StoredRows::default(),
+    );
     assert!(format!("{all:?}").contains("pending_in: true"), "{all:?}");
 }
 
@@ -132,7 +140,11 @@ fn lists_of_bookmarks_are_merged_and_none_removes_anything() {
         for part in &parts {
             chat.import(Import::Add(jid(user), part.clone()));
         }
-        let all = transfer::export(&chat.harness.router, BareJid::of(user).expect("bare"));
+        let all = transfer::export(
+            &chat.harness.router,
+            BareJid::of(user).expect("bare"),
+            &transfer::StoredRows::default(),
+        );
         let list = all.into_iter().flatten().find_map(|it| match it {
             Part::Private(list) => Some(list),
             _ => None,
