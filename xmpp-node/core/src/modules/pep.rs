@@ -11,6 +11,7 @@
 //! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
 //! | `publishing`, `nodes` | the owner changes items, and nodes |
 //! | `reading` | answers that may need rows of the store |
+//! | `markers` | moves read markers to the store, and fetches them |
 //! | `subscriptions` | explicit subscriptions, and affiliations |
 //! | `notifications` | events, and last items |
 //! | `discovery` | what a bare JID says of itself |
@@ -26,6 +27,7 @@ pub(super) mod bookmarks;
 mod config;
 mod directory;
 mod discovery;
+pub(super) mod markers;
 mod nodes;
 mod notifications;
 pub(super) mod private_storage;
@@ -129,32 +131,16 @@ impl Module for Pep {
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
-        let (Target::Own(owner) | Target::Other(owner)) = iq.target else {
+        if iq.target == Target::Server {
             return None;
-        };
+        }
         let private = private_xml::serve(cx, iq, private_storage::overlay, private_storage::put);
         if private.is_some() {
             return private;
         }
-        let (kind, name, namespace) = Some(iq.request).filter(|_| is_on(cx))?;
-        let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;
-        let payload = iq.stanza.children().next()?;
-        let request = Request {
-            iq,
-            owner,
-            from: &from,
-            payload: &payload,
-        };
-        let answer = match (kind, name, namespace) {
-            ("get", "vCard", VCARD) => return Some(reading::begin(cx, iq.sender, iq.stanza)),
-            ("set", "vCard", VCARD) => vcard::set(cx, &request).map(Outcome::Result),
-            ("get", "query", ns::DISCO_INFO | ns::DISCO_ITEMS) => {
-                discovery::describe(cx, &request)?.map(Outcome::Result)
-            }
-            (_, "pubsub", PUBSUB | OWNER) => serve(cx, &request),
-            _ => return None,
-        };
-        Some(answer.unwrap_or_else(|refusal| refusal.answer(cx.level(), iq.stanza)))
+        with_request(cx, iq, |cx, request| {
+            markers::intercept(cx, request).or_else(|| dispatch(cx, request))
+        })
     }
 
     fn outline(lookup: &Lookup, _: &Page) -> Option<Page> {
@@ -177,6 +163,12 @@ impl Module for Pep {
             {
                 reading::resume(cx, lookup, answer);
             }
+            Event::Loaded(lookup, answer) => {
+                if let Some(load) = lookup.purpose(THIS) {
+                    markers::resume(cx, lookup, &load, answer);
+                }
+            }
+            Event::Offload(owner) => markers::move_out(cx, owner),
             Event::Room(room, event) => rooms::follow(cx, room, event),
             Event::InitialPresence(session) => send_subscribed_items(cx, session),
             Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
@@ -270,7 +262,13 @@ struct Request<'a> {
     payload: &'a Child<'a>,
 }
 
-impl Request<'_> {
+impl<'a> Request<'a> {
+    /// The element of a request of publish-subscribe that says what to do.
+    fn action(&self) -> Option<Child<'a>> {
+        let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
+        self.payload.children().find(|it| !is_further(it))
+    }
+
     fn is_of_owner(&self) -> bool {
         matches!(self.iq.target, Target::Own(_))
     }
@@ -287,12 +285,45 @@ impl Request<'_> {
     }
 }
 
+/// Passes an IQ to a bare JID to `serve`, unless PEP is switched off.
+fn with_request(
+    cx: &mut Effects<'_>,
+    iq: &Iq<'_>,
+    serve: impl FnOnce(&mut Effects<'_>, &Request<'_>) -> Option<Outcome>,
+) -> Option<Outcome> {
+    let (Target::Own(owner) | Target::Other(owner)) = Some(iq.target).filter(|_| is_on(cx))? else {
+        return None;
+    };
+    let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;
+    let payload = iq.stanza.children().next()?;
+    let request = Request {
+        iq,
+        owner,
+        from: &from,
+        payload: &payload,
+    };
+    serve(cx, &request)
+}
+
+/// Answers a request, if it is for this module.
+fn dispatch(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<Outcome> {
+    let iq = request.iq;
+    let answer = match iq.request {
+        ("get", "vCard", VCARD) => return Some(reading::begin(cx, iq.sender, iq.stanza)),
+        ("set", "vCard", VCARD) => vcard::set(cx, request).map(Outcome::Result),
+        ("get", "query", ns::DISCO_INFO | ns::DISCO_ITEMS) => {
+            discovery::describe(cx, request)?.map(Outcome::Result)
+        }
+        (_, "pubsub", PUBSUB | OWNER) => serve(cx, request),
+        _ => return None,
+    };
+    Some(answer.unwrap_or_else(|refusal| refusal.answer(cx.level(), iq.stanza)))
+}
+
 /// Serves a request of publish-subscribe.
 fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, PepError> {
     let (kind, _, namespace) = request.iq.request;
-    let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
-    let action = request.payload.children().find(|it| !is_further(it));
-    let action = action.ok_or(StanzaCondition::BadRequest)?;
+    let action = request.action().ok_or(StanzaCondition::BadRequest)?;
     let name = action.value("node").unwrap_or_default();
     if request.is_of_owner() && bookmarks::is_node(&name) {
         bookmarks::adopt(cx, request.owner);

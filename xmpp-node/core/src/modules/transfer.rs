@@ -26,8 +26,8 @@ use super::{accounts, archive, blocking, offline, pep, roster, shared_roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router, Shared,
-    checksum,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router,
+    Shared, checksum,
 };
 use crate::scram::Hash;
 use crate::stanza::Kind;
@@ -219,7 +219,7 @@ pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<
         Some(room) => vec![Part::Room(room.into())],
         None => {
             let user = router.account(owner).filter(|it| !it.is_temporary())?;
-            let stored = rows.of(user.backlog().query());
+            let stored = rows.of(user.offline_backlog().query());
             let mut items: Vec<_> = stored.iter().filter_map(offline::Backlog::item).collect();
             items.extend(user.offline.items().cloned());
             items.sort_by_key(Item::position);
@@ -250,7 +250,8 @@ pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<
                 .collect()
         }
     };
-    let published = pep::transfer::export(router, owner, Part::Vcard, Part::Node);
+    let chunks = rows.of(pep::markers::stored(router, owner).map(|(query, _)| query));
+    let published = pep::transfer::export(router, owner, chunks, Part::Vcard, Part::Node);
     parts.extend(published);
     // Pages are counted from the start, so what a log-in takes away comes last.
     parts.extend(waiting);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::directory::ITEMS;
-use super::{PepError, bookmarks};
+use super::{PepError, bookmarks, markers};
 use crate::data_form::{DataForm, Field};
 use crate::modules::roster::items::GROUPS;
 use crate::tag::Child;
@@ -78,9 +78,7 @@ impl Config {
     /// The defaults of XEP-0163, or what the standard of a well-known node needs. Not all clients send publish-options.
     pub(super) fn for_node(name: &str) -> Self {
         let (access, max_items, send_last) = match name {
-            bookmarks::NODE | "urn:xmpp:mds:displayed:0" => {
-                (Access::Whitelist, ITEMS, SendLast::Never)
-            }
+            bookmarks::NODE | markers::NODE => (Access::Whitelist, ITEMS, SendLast::Never),
             "urn:xmpp:openpgp:0:secret-key" => (Access::Whitelist, 1, SendLast::OnPresence),
             "urn:xmpp:omemo:2:bundles" => (Access::Open, ITEMS, SendLast::OnPresence),
             _ if is_omemo(name) => (Access::Open, 1, SendLast::OnPresence),

@@ -171,7 +171,8 @@ pub(super) fn last_item(
         return Ok(event.child(published(name, bookmarks::LEGACY_ID, Some(storage))));
     }
     let node = readable(router, owner, name, reader)?;
-    let item = node.items.last().ok_or(StanzaCondition::ItemNotFound)?;
+    let item = node.items.last().filter(|it| it.chunk().is_none());
+    let item = item.ok_or(StanzaCondition::ItemNotFound)?;
     let payload = node
         .config
         .sends_payloads

@@ -7,7 +7,9 @@ use super::directory::{
     Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
 };
 use super::notifications::{notify, published, retracted};
-use super::{PUBSUB, PepError, Request, THIS, avatar, bookmarks, change_node, directory, existing};
+use super::{
+    PUBSUB, PepError, Request, THIS, avatar, bookmarks, change_node, directory, existing, markers,
+};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
@@ -219,10 +221,7 @@ pub(super) fn put(
     let payload = if is_inline(all, name, text) || config.kept() == 0 {
         Payload::Inline(text.to_owned())
     } else {
-        let collection = all
-            .collection()
-            .unwrap_or_else(|| store::new_collection(cx, Content::Items));
-        cx.change_user(THIS, owner, |it| it.set_collection(collection));
+        let collection = open_collection(cx, owner);
         put_row(cx, collection, text)
     };
     let event = published(name, id, config.sends_payloads.then(|| Xml::checked(text)));
@@ -239,6 +238,18 @@ pub(super) fn put(
     });
     notify(cx, owner, name, event);
     bookmarks::notify_legacy(cx, owner, name);
+    if name == markers::NODE {
+        markers::schedule(cx, owner);
+    }
+}
+
+/// The collection of a user, which begins with its first row.
+pub(super) fn open_collection(cx: &mut Effects<'_>, owner: BareJid<'_>) -> Collection {
+    directory(cx, owner).collection().unwrap_or_else(|| {
+        let new = store::new_collection(cx, Content::Items);
+        cx.change_user(THIS, owner, |it| it.set_collection(new));
+        new
+    })
 }
 
 pub(super) fn put_row(cx: &mut Effects<'_>, collection: Collection, text: &str) -> Payload {

@@ -104,7 +104,12 @@ fn is_for_last(request: &RoutedStanza) -> bool {
     request.payload().is_some_and(|(name, _)| name == LAST)
 }
 
-fn send(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza, outcome: Outcome) {
+pub(super) fn send(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    request: &RoutedStanza,
+    outcome: Outcome,
+) {
     let event = |owner: &str, to: &str, event: &Xml| message(cx, owner, Some(to), event);
     if let Some(stanza) = reply(request, outcome, event) {
         cx.send(session, stanza);
@@ -252,6 +257,10 @@ fn items(
         list.empty()
     } else {
         let node = readable(router, owner, &name, reader)?;
+        // Markers have moved to the store while this request waited for a large item.
+        if node.has_chunks() {
+            return Err(StanzaCondition::ResourceConstraint.into());
+        }
         let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));
         let (page, set) = page(&chosen(node, &action)?, set.as_ref())?;
         let collection = directory(router, owner).collection();

@@ -10,11 +10,11 @@ use super::publishing::{
     INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
 };
 use super::{
-    PepError, VCARD, avatar, bookmarks, change_node, directory, private_storage, rooms,
+    PepError, VCARD, avatar, bookmarks, change_node, directory, markers, private_storage, rooms,
     subscriptions, vcard,
 };
 use crate::jid::BareJid;
-use crate::modules::store::{Collection, RowId};
+use crate::modules::store::{Collection, Row, RowId};
 use crate::router::{ConfigureError, Effects, Router};
 use crate::tag::{Child, parsed};
 
@@ -158,6 +158,10 @@ pub(in crate::modules) fn import_node(
             bookmarks::check(cx, user, name, id, &payload)?;
         }
         check_space(cx, user, (name, &config), id, text)?;
+        if !replaces && node.is_some_and(Node::has_chunks) {
+            markers::put_before_chunks(cx, user, id, text);
+            continue;
+        }
         avatar::watch(cx, user, name, |cx| {
             put(cx, user, (name, config.clone()), id, text)
         });
@@ -220,19 +224,19 @@ pub(in crate::modules) fn import_room_vcard(
     Ok(())
 }
 
-/// The vCard and the nodes of a user, or the vCard of a room.
+/// The vCard and the nodes of a user, or the vCard of a room. `chunks` answer the query of [`markers::stored`].
 pub(in crate::modules) fn export<T>(
     router: &Router,
     owner: BareJid<'_>,
+    chunks: &[Row],
     as_vcard: fn(Text) -> T,
     as_node: fn(PepNode<Text>) -> T,
 ) -> Vec<T> {
     let all = directory(router, owner);
     let nodes = all.nodes().filter_map(|(name, node)| {
-        let mut items = node
-            .items
-            .iter()
-            .map(|it| (it.id.clone(), text(all.collection(), &it.payload)));
+        let mut items = markers::items_of(node, chunks)
+            .into_iter()
+            .map(|it| (it.id, text(all.collection(), &it.payload)));
         if name.is_empty() {
             return items.next_back().map(|(_, vcard)| as_vcard(vcard));
         }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Message;
 use crate::jid::BareJid;
 use crate::modules::offline::Backlog;
+use crate::modules::pep::markers;
 use crate::modules::store::{Collection, Query, Row};
 use crate::router::Router;
 use crate::stanza::RoutedStanza;
@@ -23,9 +24,12 @@ impl StoredRows {
 /// The queries for the rows that an export needs, each with a number that changes with those rows.
 #[must_use]
 pub fn stored(router: &Router, owner: BareJid<'_>) -> Vec<(Query, u64)> {
-    let backlog = router.account(owner).map(|it| it.backlog());
+    let backlog = router.account(owner).map(|it| it.offline_backlog());
     let messages = backlog.and_then(|it| Some((it.query()?, it.version())));
-    messages.into_iter().collect()
+    messages
+        .into_iter()
+        .chain(markers::stored(router, owner))
+        .collect()
 }
 
 /// Leaves out the imported messages that already wait in these rows of a [`Backlog`].
@@ -37,5 +41,8 @@ pub fn drop_waiting(messages: &mut Vec<Message>, rows: &[Row]) {
 
 /// What identifies an offline message, also after an export has reworded it.
 pub(super) fn waiting_key(time: u64, stanza: &RoutedStanza) -> (u64, [Option<String>; 2]) {
-    (time, [stanza.id(), stanza.from()].map(|it| it.map(String::from)))
+    (
+        time,
+        [stanza.id(), stanza.from()].map(|it| it.map(String::from)),
+    )
 }

@@ -41,7 +41,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", "erasure muc roster store"),
     (
         "pep",
-        "blocking caps disco muc presence private_xml roster store",
+        "blocking caps disco muc offload presence private_xml roster store",
     ),
     ("upload", "disco erasure shares store"),
     ("abuse", "accounts archive incarnation offline push store upload"),
