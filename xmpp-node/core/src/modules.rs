@@ -41,6 +41,7 @@ modules! {
     disabled_chat::DisabledChat,
     sizing::Sizing,
     shares::Shares,
+    room_history::RoomHistory,
     offload::Offload,
     store::Store(Command),
 }

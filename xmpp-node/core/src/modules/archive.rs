@@ -16,6 +16,8 @@
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would be archived is refused.
 //! Anonymous users and the rooms of Jitsi have no archives.
+//!
+//! Length: the stored types and all hooks of the module.
 
 mod deletion;
 mod entry;
@@ -35,6 +37,7 @@ use self::preferences::Preferences;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
+use super::offload;
 use super::store::{
     self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
 };
@@ -240,6 +243,11 @@ impl Module for Archive {
                     }
                 }
             }
+            Event::Offload(room) => {
+                if let Some(collection) = of_room(cx, room) {
+                    muc::offload_history(cx, room, collection);
+                }
+            }
             Event::Tick => expire(cx),
             _ => {}
         }
@@ -259,6 +267,15 @@ impl Module for Archive {
         cx.change_state(THIS, |it| (it.settings, it.expiry) = (settings, 0));
         expire(cx);
         Ok(())
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() == Level::V0_4 {
+            let rooms = cx.state(THIS).rooms.clone();
+            for room in rooms.iter().filter_map(|(jid, _)| BareJid::of(jid)) {
+                offload::schedule(cx, room, 0);
+            }
+        }
     }
 
     fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, archive: UserArchive) {
@@ -296,6 +313,9 @@ impl Module for Archive {
 
     fn message_accepted(cx: &mut Effects<'_>, message: Message<'_>, id: MessageId) {
         entry::keep_received(cx, message, id);
+        if message.author.is_some() {
+            offload::schedule(cx, message.to, muc::IDLE);
+        }
     }
 
     fn copy_id(cx: &Effects<'_>, to: SessionId, message: &RoutedStanza, sent: bool) -> Option<Xml> {

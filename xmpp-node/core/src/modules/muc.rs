@@ -15,6 +15,7 @@
 //! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
+//! | `stored_history` | those of idle rooms, which only the archive has |
 //! | `presence` | leaving, and other changes of presence |
 //! | `join` | who enters under which nick, and what a newcomer is told |
 //! | `shared_nicks` | several clients of a user under one nick |
@@ -50,6 +51,8 @@
 //! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`] rooms, or in
 //! [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room has [`AFFILIATIONS`] affiliations of at
 //! most [`AFFILIATION_BYTES`], and a history as `history` says.
+//!
+//! Length: the list of its parts, all of its hooks, and the routing of a stanza to a room.
 
 mod admin;
 mod blocking;
@@ -79,6 +82,7 @@ pub(crate) mod shared_nicks;
 mod shares;
 pub(crate) mod snapshot;
 pub(crate) mod state;
+mod stored_history;
 mod suspension;
 pub(super) mod transfer;
 
@@ -105,6 +109,7 @@ pub use self::room::{Counted, Counts, Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
+pub(super) use self::stored_history::{IDLE, offload_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Envelope, Event, Module, Outcome};
@@ -171,7 +176,12 @@ impl Module for Muc {
             }
             Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
             Event::Erasure(target, step) => suspension::take_step(cx, target, step),
-            Event::Room(room, RoomEvent::Ended) => suspension::forget_room(cx, room),
+            Event::Room(room, RoomEvent::Ended) => {
+                suspension::forget_room(cx, room);
+                stored_history::forget(cx, room);
+            }
+            Event::Loaded(lookup, answer) => stored_history::resume(cx, lookup, answer),
+            Event::Offload(room) => stored_history::time_out(cx, room),
             Event::AccessAnnounced(user, Access::Blocking(jids)) => hide_blocked(cx, user, jids),
             Event::AccessAnnounced(user, Access::Unblocked(jids)) => show_unblocked(cx, user, jids),
             _ => {}

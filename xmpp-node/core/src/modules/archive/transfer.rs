@@ -9,8 +9,8 @@ use super::preferences::{self, Preferences};
 use super::{entry, of_room, of_user};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::muc;
 use crate::modules::store::{self, Change, Collection, Data, Row, RowId};
+use crate::modules::{muc, offload};
 use crate::ns;
 use crate::router::{ConfigureError, Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -119,6 +119,9 @@ pub(in crate::modules) fn import(
         history.extend(shows_addresses.map(|_| (message.time, stanza)));
     }
     muc::transfer::import_history(cx, owner, &history);
+    if !history.is_empty() {
+        offload::schedule(cx, owner, 0);
+    }
     Ok(())
 }
 

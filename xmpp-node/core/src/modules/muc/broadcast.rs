@@ -14,10 +14,12 @@ use super::extension::{RoomEvent, emit};
 use super::presence::change_occupant;
 use super::shared_nicks::Recipient;
 use super::shares;
+use super::stored_history::hold_or_send;
 use super::{Affiliation, Occupant, Role, Room, THIS, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::module::OwnPresence;
 use crate::modules::incarnation;
+use crate::modules::room_history;
 use crate::ns;
 use crate::router::{Effects, Position, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -244,9 +246,11 @@ pub(super) fn broadcast_each(
     room: BareJid<'_>,
     mut choose: impl FnMut(&Room, &str, &Occupant) -> Option<(u32, RoutedStanza)>,
 ) -> Vec<Jid> {
-    let Some(room) = cx.state(THIS).handle(room) else {
+    let name = room;
+    let Some(room) = cx.state(THIS).handle(name) else {
         return Vec::new();
     };
+    let has_newcomers = room_history::newcomers(cx, name).next().is_some();
     let mut full = Vec::new();
     let (index, first) = cx.reserve(FORMS);
     for (nick, occupant) in room.occupants.iter() {
@@ -255,7 +259,12 @@ pub(super) fn broadcast_each(
         };
 
         for to in occupant.recipients() {
-            if !broadcast(cx, to, &stanza, (index, first + number)) {
+            let position = (index, first + number);
+            let fits = match has_newcomers && stanza.kind == Kind::Message {
+                true => hold_or_send(cx, name, to, &stanza, position),
+                false => broadcast(cx, to, &stanza, position),
+            };
+            if !fits {
                 full.push(to.address.clone());
             }
         }

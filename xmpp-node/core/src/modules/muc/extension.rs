@@ -18,6 +18,7 @@ use super::{Affiliation, Occupant, RoomSettings, THIS, change_room, find_occupan
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
+use crate::modules::room_history;
 use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
@@ -244,6 +245,7 @@ pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJi
         room.history.retain(|said| !has_id(said));
         room.subject.take_if(|said| has_id(said));
     });
+    super::stored_history::remove(cx, room, id);
 }
 
 /// Removes the messages before a time from what newcomers are sent.
@@ -256,4 +258,5 @@ pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
     for room in rooms.iter().filter_map(Jid::entity) {
         change_room(cx, room, |it| it.history.retain(|said| said.stamp >= time));
     }
+    room_history::expire(cx, time);
 }

@@ -96,6 +96,13 @@ impl History {
         self.bytes = self.said.iter().map(HistoryEntry::cost).sum();
     }
 
+    /// Whether a newcomer also wants messages up to this time, which are not in memory.
+    pub(super) fn lacks(&self, by: &Wanted, time: u64) -> bool {
+        let later = self.said.iter().filter(|it| it.stamp > time);
+        let bytes: usize = later.clone().map(|it| it.stanza.bytes.len()).sum();
+        time >= by.since && later.count() < by.messages.min(HISTORY) && bytes < by.characters
+    }
+
     /// The messages that a newcomer asked for.
     pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
         let mut bytes = 0;
@@ -118,6 +125,22 @@ pub(super) struct Wanted {
     characters: usize,
     /// In milliseconds since 1970.
     since: u64,
+}
+
+impl From<Wanted> for (usize, usize, u64) {
+    fn from(wanted: Wanted) -> Self {
+        (wanted.messages, wanted.characters, wanted.since)
+    }
+}
+
+impl From<(usize, usize, u64)> for Wanted {
+    fn from((messages, characters, since): (usize, usize, u64)) -> Self {
+        Self {
+            messages,
+            characters,
+            since,
+        }
+    }
 }
 
 impl Wanted {

@@ -14,14 +14,14 @@ use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
 use super::extension::{RoomEvent, Traits, affiliate, emit};
 use super::guards::{has_guards, is_banned};
-use super::history::Wanted;
+use super::history::{HistoryEntry, Wanted};
 use super::presence::{introduction, presence_in_room};
-use super::shared_nicks::{put_client, shares_nick};
-use super::shares;
+use super::shared_nicks::{Recipient, put_client, shares_nick};
 use super::{
     Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
     change_room, find_occupant, find_room,
 };
+use super::{shares, stored_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::ns;
@@ -293,24 +293,8 @@ pub(super) fn introduce(
         ..Notice::of(nick, newcomer, newcomer.affiliation(cx, name))
     };
     let mut full = broadcast_notice(cx, name, &notice);
-
-    // Clients wait for some subject, since it ends the history.
-    let subject = room.subject.as_ref();
-    let subject = match subject.filter(|it| !is_blocked_by(cx, to, &it.stanza)) {
-        Some(subject) => subject.with_delay(name),
-        None => {
-            let attributes = [("from", name.as_str()), ("type", "groupchat")];
-            RoutedStanza::made(Kind::Message, &attributes, &element("subject").empty())
-        }
-    };
-    let said = room
-        .history
-        .wanted(wanted)
-        .map(|said| said.with_delay(name));
-    for message in said.chain([subject]) {
-        // A JID at a bridge gets its position from the kernel.
-        let position = cx.reserve(u32::from(to.session.is_some()));
-        fits &= broadcast(cx, to, &message, position);
+    if !stored_history::fetch(cx, name, to, wanted) {
+        fits &= send_history(cx, name, to, room.history.wanted(wanted));
     }
     if !fits && !full.contains(to.address) {
         full.push(to.address.clone());
@@ -319,4 +303,29 @@ pub(super) fn introduce(
     drop(room);
     emit(cx, name, RoomEvent::Joined(nick));
     remove_full(cx, name, full);
+}
+
+/// Sends a newcomer these messages of the history, and the subject. Returns false if there is no space for them.
+pub(super) fn send_history<'a>(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    to: Recipient<'_>,
+    history: impl Iterator<Item = &'a HistoryEntry>,
+) -> bool {
+    // Clients wait for some subject, since it ends the history.
+    let subject = find_room(cx, name).and_then(|it| it.subject.as_ref());
+    let subject = match subject.filter(|it| !is_blocked_by(cx, to, &it.stanza)) {
+        Some(subject) => subject.with_delay(name),
+        None => {
+            let attributes = [("from", name.as_str()), ("type", "groupchat")];
+            RoutedStanza::made(Kind::Message, &attributes, &element("subject").empty())
+        }
+    };
+    let mut fits = true;
+    for message in history.map(|said| said.with_delay(name)).chain([subject]) {
+        // A JID at a bridge gets its position from the kernel.
+        let position = cx.reserve(u32::from(to.session.is_some()));
+        fits &= broadcast(cx, to, &message, position);
+    }
+    fits
 }

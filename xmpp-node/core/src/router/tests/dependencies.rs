@@ -35,16 +35,23 @@ const ALLOWED: &[(&str, &str)] = &[
     ("offload", "store"),
     ("offline", "carbons incarnation offload presence store"),
     ("delivery", "carbons offline presence"),
-    ("muc", "blocking carbons disco erasure incarnation presence"),
+    ("room_history", "store"),
+    (
+        "muc",
+        "blocking carbons disco erasure incarnation offload presence room_history store",
+    ),
     ("jitsi", "disco muc"),
     ("push", "accounts muc"),
-    ("archive", "erasure muc roster store"),
+    ("archive", "erasure muc offload roster store"),
     (
         "pep",
         "blocking caps disco muc offload presence private_xml roster store",
     ),
     ("upload", "disco erasure shares store"),
-    ("abuse", "accounts archive incarnation offline push store upload"),
+    (
+        "abuse",
+        "accounts archive incarnation offline push store upload",
+    ),
     ("password", "abuse accounts"),
     (
         "transfer",

@@ -1,0 +1,169 @@
+//! The state of MUC's `stored_history`: the archive rows that make up the history of idle rooms, and the newcomers who wait for them.
+//!
+//! It is a module of its own, because the stored form of rooms is frozen.
+//!
+//! Bounds: a room has at most as many ids as its history has messages. Each newcomer has begun a lookup, and waits for seconds. All of
+//! them together have at most [`HELD_BYTES`] of messages.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::store::{Collection, Data, RowId};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Module, NoCommand, Stored};
+use crate::router::{
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Position, Router, Shared,
+};
+
+const HELD_BYTES: usize = 1 << 20;
+
+#[derive(Clone, Copy)]
+pub(crate) struct RoomHistory(());
+
+const THIS: RoomHistory = RoomHistory(());
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Histories {
+    /// The index of each room that has one, by its JID.
+    indices: Shared<ChecksummedMap<String, Index>>,
+    /// By the JID of the room and the real JID.
+    newcomers: Shared<BTreeMap<(String, String), Newcomer>>,
+    held_bytes: usize,
+}
+
+/// An occupant that has not got the history and the subject yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Newcomer {
+    pub(super) address: Jid,
+    /// The maximum number of messages and of characters, and the earliest time.
+    pub(super) wanted: (usize, usize, u64),
+    pub(super) joined: Position,
+    /// When it stops waiting, in milliseconds since 1970.
+    pub(super) deadline: u64,
+    /// The messages since it has joined, each with its position and the length of its start tag.
+    pub(super) held: Vec<(Position, u32, Data)>,
+}
+
+/// Rows of the archive of a room, oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Index {
+    pub(super) collection: Collection,
+    pub(super) rows: Shared<Vec<RowId>>,
+}
+
+impl ChecksumInput for Index {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        hasher.number(self.collection.number);
+        self.rows.iter().for_each(|it| hasher.number(it.tag));
+    }
+}
+
+impl Stored for Histories {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        self.indices.checksum() ^ (self.newcomers.len() + self.held_bytes) as u64
+    }
+}
+
+impl Module for RoomHistory {
+    const SINCE: Level = Level::V0_4;
+
+    type State = Histories;
+    type User = ();
+    type Session = ();
+    type Command = NoCommand;
+}
+
+pub(super) fn index<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Index> {
+    router.state(THIS).indices.get(room.as_str())
+}
+
+/// Replaces the index of a room. One without rows is removed.
+pub(super) fn set(cx: &mut Effects<'_>, room: &str, index: Index) {
+    if !index.rows.is_empty() {
+        cx.change_state(THIS, |it| {
+            it.indices.to_mut().insert(room.to_owned(), index)
+        });
+    } else if cx.state(THIS).indices.contains_key(room) {
+        cx.change_state(THIS, |it| it.indices.to_mut().remove(room));
+    }
+}
+
+/// Removes rows from the index of a room.
+pub(super) fn retain(cx: &mut Effects<'_>, room: &str, is_kept: impl Fn(&RowId) -> bool) {
+    if let Some(mut index) = cx.state(THIS).indices.get(room).cloned() {
+        index.rows.to_mut().retain(is_kept);
+        set(cx, room, index);
+    }
+}
+
+/// Removes the rows before a time from all indices.
+pub(super) fn expire(cx: &mut Effects<'_>, time: u64) {
+    let all = cx.state(THIS).indices.iter();
+    let old = all.filter(|(_, it)| it.rows.iter().any(|row| row.time < time));
+    for room in old.map(|(room, _)| room.clone()).collect::<Vec<_>>() {
+        retain(cx, &room, |row| row.time >= time);
+    }
+}
+
+pub(super) fn newcomers<'a>(
+    router: &'a Router,
+    room: BareJid<'a>,
+) -> impl Iterator<Item = &'a Newcomer> {
+    let all = &router.state(THIS).newcomers;
+    let from = (!all.is_empty()).then(|| all.range((room.to_string(), String::new())..));
+    let from = from.into_iter().flatten();
+    from.map_while(move |((of, _), newcomer)| (of == room.as_str()).then_some(newcomer))
+}
+
+/// Adds a newcomer. One that waits already only changes what it wants.
+pub(super) fn add_newcomer(cx: &mut Effects<'_>, room: BareJid<'_>, new: Newcomer) {
+    let (key, wanted) = (key(room, &new.address), new.wanted);
+    cx.change_state(THIS, |it| {
+        it.newcomers.to_mut().entry(key).or_insert(new).wanted = wanted;
+    });
+}
+
+pub(super) fn is_newcomer(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
+    let all = &router.state(THIS).newcomers;
+    !all.is_empty() && all.contains_key(&key(room, address))
+}
+
+pub(super) fn take_newcomer(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    address: &Jid,
+) -> Option<Newcomer> {
+    cx.change_state(THIS, |it| {
+        let newcomer = it.newcomers.to_mut().remove(&key(room, address))?;
+        it.held_bytes -= newcomer.held.iter().map(|it| it.2.0.len()).sum::<usize>();
+        Some(newcomer)
+    })
+}
+
+/// Keeps a message for a newcomer. Returns whether there was space.
+pub(super) fn hold(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    address: &Jid,
+    message: (Position, u32, Data),
+) -> bool {
+    cx.change_state(THIS, |it| {
+        let bytes = it.held_bytes + message.2.0.len();
+        let newcomer = it.newcomers.to_mut().get_mut(&key(room, address));
+        let Some(newcomer) = newcomer.filter(|_| bytes <= HELD_BYTES) else {
+            return false;
+        };
+        newcomer.held.push(message);
+        it.held_bytes = bytes;
+        true
+    })
+}
+
+fn key(room: BareJid<'_>, address: &Jid) -> (String, String) {
+    (room.to_string(), address.to_string())
+}
