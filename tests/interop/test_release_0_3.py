@@ -47,7 +47,8 @@ def assert_whole(cluster: ChatCluster, backend: str) -> None:
     assert_kept(expected["seen"], cluster.seen(host, expected["file"]))
 
 
-def test_a_released_directory_opens_whole(backend: str) -> None:
+@contextmanager
+def released_directory(backend: str) -> Iterator[ChatCluster]:
     with ExitStack() as stack:
         if backend == "postgresql":
             restore_dump(stack.enter_context(postgres(DATABASE_PORT)), DATA / backend / "dump.sql.gz")
@@ -55,9 +56,28 @@ def test_a_released_directory_opens_whole(backend: str) -> None:
         host = cluster.nodes[0]
         subprocess.run(["tar", "--no-same-owner", "-xzf", DATA / backend / "node.tar.gz", "-C", host.directory], check=True)
         host.start()
+        yield cluster
+
+
+def test_a_released_directory_opens_whole(backend: str) -> None:
+    with released_directory(backend) as cluster:
         assert_whole(cluster, backend)
-        status = host.status()
+        status = cluster.nodes[0].status()
         assert (status["level"]["current"], status["store"]["backend"]) == (LEVEL, backend)
+
+
+def test_a_released_directory_is_whole_after_its_data_has_moved_to_the_store(backend: str) -> None:
+    with released_directory(backend) as cluster:
+        host = cluster.nodes[0]
+
+        def room_bytes() -> int:
+            return next(it["used"] for it in host.status()["budgets"] if it["name"] == "muc")
+
+        cluster.wait_for_store(host)
+        before = room_bytes()
+        wait_until(lambda: host.printed("cluster level raise --yes"), "the level rises")
+        wait_until(lambda: room_bytes() < before, "the history has left memory")
+        assert_whole(cluster, backend)
 
 
 def test_a_released_backup_is_restored_whole(backend: str) -> None:

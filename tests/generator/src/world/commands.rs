@@ -37,6 +37,7 @@ impl World {
             }
             "kernel" => parse(argument),
             "disabled_chat" => parse::<modules::disabled_chat::Selection>(argument).into(),
+            "sizing" => modules::sizing::ExpectedUsers(parse(argument)).into(),
             module => of_module(module, argument),
         };
         self.propose(command);

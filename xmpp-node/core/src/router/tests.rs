@@ -17,6 +17,7 @@ mod jitsi;
 mod levels;
 mod limits;
 mod modules;
+mod offline;
 mod password;
 mod pep;
 mod push;
@@ -580,7 +581,7 @@ fn check_consistency(router: &Router) {
         let mut there = user.sessions.values().filter(|id| available(id)).peekable();
         assert!(
             offline.is_empty()
-                || user.backlog().query().is_some()
+                || user.offline_backlog().query().is_some()
                 || there.peek().is_none()
                 || there.any(busy),
             "what waits for a user who is there comes with the next confirmation"

@@ -2,6 +2,7 @@
 
 mod bounds;
 mod erasure;
+mod history;
 mod imports;
 mod moves;
 mod rooms;
@@ -128,6 +129,15 @@ impl Chat {
 
     fn all(&mut self, user: &str) -> Found {
         self.query(user, &format!("{user}@{DOMAIN}"), &[], "")
+    }
+
+    /// As [`Self::is_stored`], without offline messages, to which no retention applies.
+    fn is_archived(&mut self, word: &str) -> bool {
+        self.0.harness.serve_store(&mut self.1);
+        self.1.rows.iter().any(|((of, ..), row)| {
+            of.content == store::Content::Messages
+                && String::from_utf8_lossy(&row.data.0).contains(word)
+        })
     }
 
     fn is_stored(&mut self, word: &str) -> bool {

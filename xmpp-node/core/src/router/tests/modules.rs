@@ -1,4 +1,6 @@
 //! What must hold for every module, and the modules that need no file of tests of their own.
+//!
+//! Length: `used` gives every module some state.
 
 use super::rooms::{Place, full, session};
 use super::*;
@@ -51,6 +53,7 @@ fn used() -> Place {
     place.harness.propose(1, &ExpectedUsers(Some(9)).into());
     use_abuse(&mut place);
     use_chat(&mut place);
+    use_stored_offline_messages(&mut place);
     pep::use_pep(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
     let site = crate::modules::jitsi::Site {
@@ -69,8 +72,31 @@ fn used() -> Place {
     let dan = erasure::Target::User(accounts::jid("dan"));
     let schedule = erasure::Command::Schedule(dan, 1 << 40);
     place.harness.propose(1, &schedule.into());
+    let trim = crate::modules::store::Command::Trim(u64::MAX);
+    place.harness.propose(1, &trim.into());
     place.forget();
     place
+}
+
+/// Ann and a removed user have offline messages in the store.
+fn use_stored_offline_messages(place: &mut Place) {
+    let put = Command::PutUser {
+        name: "zoe",
+        expected: 0,
+        sealed: b"sealed",
+        most: 9,
+    };
+    place.harness.propose(1, &put);
+    place.say("ann", "presence", "><priority>-1</priority>");
+    for to in [ANN, "zoe@example.test"] {
+        place.say("bob", "message", &format!("to='{to}'><body>b</body>"));
+    }
+    place.harness.index += 1000;
+    place.harness.twins = None;
+    place.harness.propose(1, &Command::Tick);
+    place
+        .harness
+        .propose(1, &Command::RemoveUser { name: "zoe" });
 }
 
 /// Ann's session has a former password, and an offline message was deleted.
@@ -125,14 +151,23 @@ fn use_moving_in(place: &mut Place) {
         format!("{tag}<body>b</body></message>").into_bytes(),
     );
     let messages = vec![transfer::Message::new("old".to_owned(), 1, &stanza)];
+    let data = Box::new(transfer::RoomData {
+        settings: RoomSettings {
+            persistent: true,
+            ..RoomSettings::default()
+        },
+        ..transfer::RoomData::default()
+    });
     let room = Jid::parse(&format!("old@{}", rooms::ROOMS)).expect("a JID");
     for command in [
         accounts::admit("ann", None, "s"),
         accounts::import("eve", Some(crate::scram::Hash::Sha256)),
         shared_roster::set("ann", &["sales"]),
         shared_roster::set("bob", &["sales"]),
-        transfer::Command::Add(jid("ann"), transfer::Part::Waiting(messages)).into(),
-        transfer::Command::Add(room, transfer::Part::Room(Box::default())).into(),
+        transfer::Command::Add(jid("ann"), transfer::Part::Waiting(messages.clone())).into(),
+        transfer::Command::Add(room.clone(), transfer::Part::Room(data)).into(),
+        transfer::Command::Archive(room, transfer::Progress::default(), messages).into(),
+        Command::Tick,
     ] {
         place.harness.propose(1, &command);
     }

@@ -4,6 +4,7 @@ mod access;
 mod avatars;
 mod bookmarks;
 mod items;
+mod markers;
 mod notifications;
 
 use std::ops::{Deref, DerefMut};

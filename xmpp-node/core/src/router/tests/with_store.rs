@@ -2,12 +2,45 @@
 
 use super::*;
 use crate::modules::store::{self, Answer, Completion, Deferred, Model, Query};
+use crate::modules::{offline, transfer};
 use crate::stanza::RoutedStanza;
 
 impl Harness {
     /// Switches the store on.
     pub(super) fn start_store(&mut self) {
         self.propose(1, &store::Command::Start(7).into());
+    }
+
+    /// Lets time pass, and proposes the ticks that are due. Further entries have the new time.
+    pub(super) fn wait(&mut self, seconds: u64) {
+        let now = self.stopped.unwrap_or(self.index * 1000) + seconds * 1000;
+        (self.stopped, self.twins) = (Some(now), None);
+        while self.router.deadline().is_some_and(|it| it <= now) {
+            self.propose(1, &Command::Tick);
+        }
+    }
+
+    /// Answers the oldest lookup as a node does that finds no store.
+    pub(super) fn fail_lookup(&mut self) {
+        let lookups = store::journal(&self.router).lookups();
+        let (number, lookup) = lookups.min_by_key(|it| it.0).expect("a lookup");
+        let failure = Err(store::Failure::Unavailable);
+        self.propose(
+            1,
+            &store::Command::Answer(lookup.session, number, failure).into(),
+        );
+    }
+
+    /// What an export reads from the store.
+    pub(super) fn stored_rows(&self, owner: BareJid<'_>, model: &Model) -> transfer::StoredRows {
+        let rows = transfer::stored(&self.router, owner)
+            .into_iter()
+            .map(|(query, _)| {
+                let page = model.query(&query).expect("a page");
+                assert!(page.is_complete);
+                (query.collection, page.rows)
+            });
+        transfer::StoredRows(rows.collect())
     }
 
     /// Does what nodes do: writes the journal into the model, trims it, and answers lookups until none is left. It also checks that
@@ -25,6 +58,12 @@ impl Harness {
             journal
                 .after(model.cursor)
                 .for_each(|record| model.write(record));
+            if let Some(query) = offline::next_return(&self.router) {
+                let mut page = model.query(&query).expect("a page");
+                page.rows = page.rows.iter().map(offline::Backlog::head).collect();
+                self.propose(1, &offline::Command::Return(query, page).into());
+                continue;
+            }
             let Some((number, lookup)) = journal.lookups().min_by_key(|(number, _)| *number) else {
                 break;
             };

@@ -63,7 +63,7 @@ impl Chat {
 
     fn stored(&mut self) -> Vec<&'static str> {
         let all = ["oldest", "older", "newest"].into_iter();
-        all.filter(|it| self.is_stored(it)).collect()
+        all.filter(|it| self.is_archived(it)).collect()
     }
 }
 
@@ -76,7 +76,12 @@ fn a_user_keeps_everything_until_the_deadline() {
     assert!(chat.harness.router.session(id(session("cat"))).is_none());
     chat.write("ann", "cat@example.test", "meanwhile");
     chat.wait(6);
-    let waiting = chat.harness.router.user("cat").expect("kept").offline.len();
+    let waiting = chat
+        .harness
+        .router
+        .user("cat")
+        .expect("kept")
+        .offline_messages();
     assert_eq!(chat.disabled("cat"), Some(DisabledBy::Erasure));
     assert!(chat.is_stored("note") && waiting > 0);
 
@@ -323,6 +328,7 @@ fn a_newcomer_is_not_sent_the_hidden_history_of_a_room() {
     chat.schedule(&history(3), 7);
     for (user, is_sent) in [("cat", false), ("dan", true)] {
         chat.enter(user);
+        chat.0.harness.serve_store(&mut chat.1);
         assert_eq!(chat.heard(user).concat().contains("minutes"), is_sent);
         chat.run(erasure::Command::Cancel(history(3)));
     }

@@ -292,7 +292,7 @@ fn nothing_is_archived_or_announced_until_it_is_switched_on() {
     assert!(
         info(&mut chat)
             && chat.all("ann").text.contains("complete='true'")
-            && !chat.is_stored("before")
+            && !chat.is_archived("before")
     );
 }
 
@@ -304,11 +304,11 @@ fn old_messages_and_those_of_a_removed_user_are_erased() {
     chat.harness.index += 86_400;
     chat.write("cat", "cat@example.test", "note");
     assert!(
-        chat.is_stored("old") && chat.harness.router.deadline() < Some(chat.harness.index * 1000)
+        chat.is_archived("old") && chat.harness.router.deadline() < Some(chat.harness.index * 1000)
     );
     chat.harness.propose(1, &Command::Tick);
     assert!(
-        !chat.is_stored("old")
+        !chat.is_archived("old")
             && chat.is_stored("note")
             && chat.harness.router.deadline() > Some(chat.harness.index * 1000)
     );
