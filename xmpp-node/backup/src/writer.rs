@@ -53,7 +53,7 @@ struct Body<W: Write> {
 }
 
 enum Sink<W: Write> {
-    Plain(Sealer<Hashing<W>>),
+    Plain(Box<Sealer<Hashing<W>>>),
     Compressed(Box<GzEncoder<Sealer<Hashing<W>>>>),
 }
 
@@ -134,7 +134,7 @@ impl<'a, W: Write> Writer<'a, W> {
         let covered = write_head(&mut out, &contents.label, link.as_ref())?;
         let sealer = seal(Hashing::new(out, &covered), self.lock)?;
         let sink = match contents.label.level < COMPRESSED_SINCE {
-            true => Sink::Plain(sealer),
+            true => Sink::Plain(Box::new(sealer)),
             false => Sink::Compressed(Box::new(GzEncoder::new(sealer, LEVEL))),
         };
         let mut sink = BufWriter::with_capacity(PIECE_BYTES, sink);

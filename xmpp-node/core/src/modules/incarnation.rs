@@ -76,7 +76,8 @@ pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation:
     cx.change_user(THIS, user, |it| it.0 = removed_generation);
     let was_pending = cx.change_state(THIS, |Removal { sweep, .. }| {
         let name = user.as_str();
-        sweep.current.remove(name).or(sweep.next.remove(name))
+        let next = sweep.next.remove(name);
+        sweep.current.remove(name).or(next)
     });
     // The new user must not inherit what the sweep has not reached yet.
     if was_pending.is_some() {
