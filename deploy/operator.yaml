@@ -86,8 +86,8 @@ spec:
                       With `incremental`, the number of days between two full backups. Erased data stays in the backups for up to
                       this many days longer than with full backups alone. Default 7.
                     format: int32
-                    maximum: 365.0
-                    minimum: 1.0
+                    maximum: 365
+                    minimum: 1
                     nullable: true
                     type: integer
                   incremental:
@@ -400,9 +400,9 @@ spec:
               chat:
                 description: |-
                   Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
-                  enables all of them. Unless other fields override it, this field also enables clients, rooms and the HTTPS
-                  port with an Ingress, and sets the volume size to `10Gi`. Removing the field disables the services but keeps
-                  the stored data.
+                  enables all of them. Setting this field also enables client connections, chat rooms and the HTTPS port with an
+                  Ingress, and sets the volume size to `10Gi`. Other fields can override these defaults. Removing the field
+                  disables the services but keeps the stored data.
                 nullable: true
                 properties:
                   archive:
@@ -443,8 +443,8 @@ spec:
                     nullable: true
                     properties:
                       ca:
-                        description: The CA used to verify the database server's certificate,
-                          such as CloudNativePG's Secret `<cluster>-ca`.
+                        description: The CA used to verify the database server's certificate.
+                          With CloudNativePG, use its Secret `<cluster>-ca`.
                         nullable: true
                         properties:
                           configMapRef:
@@ -494,8 +494,8 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       key:
-                        description: Key in the Secret that contains the URL. Default
-                          `uri`.
+                        description: The Secret key whose value is the connection
+                          URL. Default `uri`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -503,8 +503,8 @@ spec:
                         type: string
                       secretName:
                         description: |-
-                          Name of a Secret that contains the connection URL, such as CloudNativePG's `<cluster>-app`. The operator
-                          never changes the Secret.
+                          Name of a Secret that contains the connection URL. With CloudNativePG, use its Secret `<cluster>-app`. The
+                          operator never changes the Secret.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -666,8 +666,8 @@ spec:
                         type: object
                       totalSize:
                         description: |-
-                          Maximum total size of all files. Default: 40% of a member's volume, `4Gi` with `postgresql`, or unlimited
-                          with `s3`.
+                          Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi` if `postgresql` is
+                          set, and unlimited if `s3` is set.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -688,8 +688,8 @@ spec:
                         has temporary credentials, and presigned URLs would expire
                         with them'
                       rule: '!has(self.s3) || has(self.s3.credentialsRef)'
-                    - message: upload.s3 cannot have env, which applies only to backup
-                        Jobs
+                    - message: 'upload.s3 cannot have env: that field applies only
+                        to backup Jobs'
                       rule: '!has(self.s3) || !has(self.s3.env)'
                 type: object
               clients:
@@ -780,8 +780,8 @@ spec:
                     type: integer
                   enabled:
                     description: |-
-                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. `expose` applies to both
-                      ports.
+                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
+                      both ports are exposed.
                     type: boolean
                   idleTimeoutSeconds:
                     description: |-
@@ -834,8 +834,8 @@ spec:
                           nullable: true
                           type: string
                         ttl:
-                          description: Lifetime of a TURN password, such as `90m`,
-                            at most `720h`. Default `24h`.
+                          description: Lifetime of a TURN password, such as `90m`.
+                            The maximum is `720h`. Default `24h`.
                           maxLength: 8
                           minLength: 2
                           nullable: true
@@ -871,7 +871,7 @@ spec:
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                         type: string
                       audience:
-                        description: A single accepted audience, which is added to
+                        description: One audience to accept in addition to those in
                           `audiences`.
                         maxLength: 256
                         minLength: 1
@@ -887,7 +887,8 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: A single accepted issuer, which is added to `issuers`.
+                        description: One issuer to accept in addition to those in
+                          `issuers`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -1026,7 +1027,7 @@ spec:
                     properties:
                       appProtocol:
                         description: |-
-                          The port's `appProtocol` in the Service `<cluster>-websocket`. Proxies use it to select the backend
+                          The `appProtocol` value of this port in the Service `<cluster>-websocket`. Proxies use it to select the backend
                           protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
                         maxLength: 253
                         minLength: 1
@@ -1119,8 +1120,9 @@ spec:
                             type: string
                         type: object
                       origins:
-                        description: 'Origins of the web pages that may connect, such
-                          as `https://meet.example.test`, at most 64. Default: all.'
+                        description: |-
+                          Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`. By default, all
+                          origins are allowed.
                         items:
                           maxLength: 300
                           pattern: ^https?://[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}))?$
@@ -1441,8 +1443,9 @@ spec:
                       type: string
                     passwords:
                       description: |-
-                        Allows login with passwords stored in the cluster. Default true. If `directory` is set and `usersFrom` is
-                        not, the default is false, so that users rejected by the directory cannot log in with an old password.
+                        Allows login with passwords stored in the cluster. Defaults to true, unless `directory` is set without
+                        `usersFrom`. In that case it defaults to false, so that users rejected by the directory cannot log in with an
+                        old password.
                       nullable: true
                       type: boolean
                     resources:
@@ -1487,8 +1490,8 @@ spec:
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                           type: string
                         audience:
-                          description: A single accepted audience, which is added
-                            to `audiences`.
+                          description: One audience to accept in addition to those
+                            in `audiences`.
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1503,7 +1506,7 @@ spec:
                           maxItems: 100
                           type: array
                         issuer:
-                          description: A single accepted issuer, which is added to
+                          description: One issuer to accept in addition to those in
                             `issuers`.
                           maxLength: 256
                           minLength: 1
@@ -1660,13 +1663,23 @@ spec:
                 type: integer
               erasureGracePeriodSeconds:
                 description: |-
-                  Seconds to wait before erasing data that a configuration change removed. This applies to users from a
-                  Secret, room services, domains, and messages or files older than a shortened retention period. The data
-                  becomes unavailable immediately, but reverting the change within the grace period restores it. 0 erases data
-                  immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
+                  Seconds to wait before erasing data that a configuration change removed. This applies when you remove a room
+                  service, a domain or a user listed in a Secret, and when you shorten the retention period of messages or files.
+                  The data becomes unavailable immediately, but reverting the change within the grace period restores it. A value
+                  of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
                 format: int64
                 maximum: 315360000
                 minimum: 0
+                nullable: true
+                type: integer
+              expectedUsers:
+                description: |-
+                  Expected number of users. The limits, budgets, `resources` and initial volume size that you do not set follow
+                  from it. A change restarts the pods one at a time if it changes their resources, and never resizes an existing
+                  volume. By default, the limits allow for 10000 users, and the requests and volumes suit 1000.
+                format: int32
+                maximum: 1000000
+                minimum: 1
                 nullable: true
                 type: integer
               expose:
@@ -1677,8 +1690,8 @@ spec:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations for the per-member Services, such as
-                      cloud load balancer settings, at most 16.
+                    description: Annotations for the per-member Services, at most
+                      16. Use them to configure a cloud load balancer, for example.
                     maxProperties: 16
                     type: object
                   dnsEndpoint:
@@ -1727,14 +1740,15 @@ spec:
                   the cluster again. Default false.
                 type: boolean
               image:
-                description: Container image of the members. Defaults to the image
-                  configured in the operator; see `updatePolicy`.
+                description: |-
+                  Container image of the members. Defaults to the image configured in the operator. `updatePolicy` controls when a
+                  new default image is applied.
                 maxLength: 512
                 minLength: 1
                 nullable: true
                 type: string
               imagePullPolicy:
-                description: When the kubelet pulls an image.
+                description: Image pull policy of the member pods.
                 enum:
                 - Always
                 - IfNotPresent
@@ -1759,8 +1773,8 @@ spec:
                     type: array
                   allowEmptyToken:
                     description: |-
-                      With `login: Tokens`, also allows login to the participant domain without a token (`JWT_ALLOW_EMPTY`).
-                      Default false.
+                      Allows participants to log in without a token even though `login` is `Tokens`. Applies to the participant
+                      domain, and corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
                     type: boolean
                   authDomain:
                     description: Domain for the accounts of Jitsi components. Default
@@ -1771,8 +1785,8 @@ spec:
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   directory:
-                    description: 'The directory that checks passwords with `login:
-                      Directory`.'
+                    description: The directory that checks passwords when `login`
+                      is `Directory`.
                     nullable: true
                     properties:
                       caRef:
@@ -2043,8 +2057,8 @@ spec:
                         nullable: true
                         type: boolean
                       fileSharing:
-                        description: Conferences keep lists of shared files. Default
-                          false.
+                        description: Each conference keeps a list of the files that
+                          participants share. Default false.
                         nullable: true
                         type: boolean
                       filterMessages:
@@ -2053,8 +2067,8 @@ spec:
                         nullable: true
                         type: boolean
                       hostsAreModerators:
-                        description: With `waitForHost`, every host becomes a moderator.
-                          Default true.
+                        description: If `waitForHost` is true, every host becomes
+                          a moderator. Default true.
                         nullable: true
                         type: boolean
                       lobby:
@@ -2090,8 +2104,9 @@ spec:
                         nullable: true
                         type: boolean
                       verifySubject:
-                        description: Requires a token's `sub` claim to be `*` or the
-                          tenant (the domain, if there is no tenant). Default false.
+                        description: |-
+                          Requires a token's `sub` claim to be `*` or the tenant name. If there is no tenant, the claim must be `*` or the
+                          domain. Default false.
                         nullable: true
                         type: boolean
                       waitForHost:
@@ -2236,8 +2251,8 @@ spec:
                           nullable: true
                           type: string
                         ttl:
-                          description: Lifetime of a TURN password, such as `90m`,
-                            at most `720h`. Default `24h`.
+                          description: Lifetime of a TURN password, such as `90m`.
+                            The maximum is `720h`. Default `24h`.
                           maxLength: 8
                           minLength: 2
                           nullable: true
@@ -2321,7 +2336,8 @@ spec:
                         type: string
                     type: object
                   tokens:
-                    description: 'The tokens that are accepted with `login: Tokens`.'
+                    description: Specifies which tokens are accepted when `login`
+                      is `Tokens`.
                     nullable: true
                     properties:
                       algorithm:
@@ -2332,7 +2348,7 @@ spec:
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
                         type: string
                       audience:
-                        description: A single accepted audience, which is added to
+                        description: One audience to accept in addition to those in
                           `audiences`.
                         maxLength: 256
                         minLength: 1
@@ -2348,7 +2364,8 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: A single accepted issuer, which is added to `issuers`.
+                        description: One issuer to accept in addition to those in
+                          `issuers`.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -2457,8 +2474,8 @@ spec:
                       rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                         : !has(self.key) && !has(self.jwks)'
                   usersFrom:
-                    description: 'The source of participants and their passwords,
-                      for `login: Passwords`.'
+                    description: The source of participants and their passwords when
+                      `login` is `Passwords`.
                     nullable: true
                     properties:
                       secretRef:
@@ -2481,13 +2498,14 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: jitsi must have release, or fullname, or both secrets.jicofo
-                    and secrets.jvb
+                - message: set jitsi.release, jitsi.fullname, or both jitsi.secrets.jicofo
+                    and jitsi.secrets.jvb
                   rule: has(self.release) || has(self.fullname) || (has(self.secrets)
                     && has(self.secrets.jicofo) && has(self.secrets.jvb))
-                - message: jitsi.login Tokens and jitsi.tokens must be set together
+                - message: '''jitsi.login: Tokens'' and jitsi.tokens must be set together'
                   rule: (has(self.login) && self.login == 'Tokens') == has(self.tokens)
-                - message: jitsi.login Directory and jitsi.directory must be set together
+                - message: '''jitsi.login: Directory'' and jitsi.directory must be
+                    set together'
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               limits:
                 description: Limits on stanzas, connections and queues, and the memory
@@ -2504,12 +2522,13 @@ spec:
                     description: |-
                       Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice
                       the sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget,
-                      which defaults to a quarter of `config.limits.state_bytes`.
+                      whose default follows from `expectedUsers`.
                     maxProperties: 32
                     type: object
                   connections:
-                    description: Maximum number of connections per member, counting
-                      both bridges and clients. Default 10000.
+                    description: |-
+                      Maximum number of connections per member, counting both bridges and clients. Default: three per expected user,
+                      and at least 10000.
                     format: int64
                     maximum: 1000000
                     minimum: 1000
@@ -2603,7 +2622,7 @@ spec:
               resources:
                 description: |-
                   CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
-                  the memory request, whichever is higher.
+                  the memory request, whichever is higher. These defaults rise with `expectedUsers`.
                 nullable: true
                 properties:
                   limits:
@@ -3024,7 +3043,7 @@ spec:
                     description: |-
                       Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
                       shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
-                      `chat`.
+                      `chat`. With `expectedUsers`, the volumes of a new cluster hold one year of history by default.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -3042,7 +3061,8 @@ spec:
                     nullable: true
                     type: string
                   whenDeleted:
-                    description: Whether the data of a deleted cluster is kept.
+                    description: Whether the cluster's data is kept when the XmppCluster
+                      is deleted.
                     enum:
                     - Retain
                     - Delete
@@ -3162,16 +3182,17 @@ spec:
                   rule: '(has(self.generated) ? 1 : 0) + (has(self.secretRef) ? 1
                     : 0) + (has(self.issuerRef) ? 1 : 0) == 1'
               updatePolicy:
-                description: Controls when pod changes from an operator upgrade are
-                  applied.
+                description: Controls when the pods are updated after an operator
+                  upgrade.
                 enum:
                 - OnRequest
                 - Automatic
                 nullable: true
                 type: string
               updateWindow:
-                description: 'The maintenance window in which updates may start with
-                  `updatePolicy: Automatic`. Default: any time.'
+                description: |-
+                  The maintenance window in which updates may start. Applies when `updatePolicy` is `Automatic`. Default: any
+                  time.
                 nullable: true
                 properties:
                   days:
@@ -3258,11 +3279,11 @@ spec:
             - domain
             type: object
             x-kubernetes-validations:
-            - message: 'jitsi needs clients: set clients.enabled to true, or remove
-                clients'
+            - message: 'jitsi needs clients: set spec.clients.enabled to true, or
+                remove spec.clients'
               rule: '!has(self.jitsi) || !has(self.clients) || self.clients.enabled'
-            - message: 'chat needs clients: set clients.enabled to true, or remove
-                clients'
+            - message: 'chat needs clients: set spec.clients.enabled to true, or remove
+                spec.clients'
               rule: '!has(self.chat) || !has(self.clients) || self.clients.enabled'
             - message: 'domains need clients: set clients.enabled to true'
               rule: '!has(self.domains) || size(self.domains) == 0 || has(self.jitsi)
@@ -3527,13 +3548,14 @@ spec:
                 type: object
               registered:
                 default: ""
-                description: Number of connected bridges out of the number in the
-                  spec, such as `2/2`.
+                description: Number of connected bridges and number of bridges in
+                  the spec, such as `2/2`.
                 type: string
               replicas:
                 default: 0
-                description: Current desired number of pods. It differs from `spec.replicas`
-                  while members join or leave.
+                description: |-
+                  Number of pods that the operator currently wants to run. It differs from `spec.replicas` while members join or
+                  leave.
                 format: int32
                 type: integer
               selector:
