@@ -214,7 +214,7 @@ fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
 fn recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
     let is_named = |id: &SessionId| {
         let client = router.session(*id).map(|it| it.name.as_str());
-        client.is_some_and(|it| backlog(router, user).of_address(it).stanzas > 0)
+        client.is_some_and(|it| backlog(router, user).names(it))
     };
     best_resource(router, user).or_else(|| router.sessions_of(user).into_iter().find(is_named))
 }

@@ -5,7 +5,8 @@
 //! event for every user. Schedule and sweep are replicated, so a migration continues after a restart or a leader change.
 //!
 //! Bounds: the schedule has one entry for each user or room. One tick handles [`TICK_OWNERS`] of them, and writes about [`TICK_BYTES`].
-//! While the journal is more than five eighths full, data stays in memory.
+//! While the journal is more than five eighths full, data stays in memory: modules [`postpone`] their moves, and the sweep
+//! pauses. Owners that are due still get the event, because it also drives retries and timeouts.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +19,8 @@ use crate::router::{Budget, ChecksummedMap, Effects, Level, Router, Shared, chec
 
 /// Milliseconds until a step that was not possible is tried again.
 pub(super) const RETRY: u64 = 2000;
+/// The time of the owners that wait for space in the journal.
+const POSTPONED: u64 = u64::MAX;
 const TICK_OWNERS: usize = 256;
 const TICK_BYTES: u64 = 2 << 20;
 
@@ -34,7 +37,15 @@ pub(crate) struct Schedule {
     order: Shared<BTreeSet<(u64, String)>>,
     /// The user after which the sweep continues.
     sweep: Option<String>,
+    /// When the sweep and the postponed owners may continue.
     paused_until: u64,
+}
+
+impl Schedule {
+    /// Whether there is work that needs space in the journal.
+    fn has_backlog(&self) -> bool {
+        self.sweep.is_some() || self.order.last().is_some_and(|it| it.0 == POSTPONED)
+    }
 }
 
 impl Stored for Schedule {
@@ -74,11 +85,9 @@ impl Module for Offload {
     }
 
     fn deadline(schedule: &Schedule) -> Option<u64> {
-        let next = match schedule.sweep {
-            Some(_) => 0,
-            None => schedule.order.first()?.0,
-        };
-        Some(next.max(schedule.paused_until))
+        let due = schedule.order.first().map(|it| it.0);
+        let backlog = schedule.has_backlog().then_some(schedule.paused_until);
+        due.into_iter().chain(backlog).min()
     }
 }
 
@@ -94,6 +103,24 @@ pub(super) fn schedule(cx: &mut Effects<'_>, owner: BareJid<'_>, delay: u64) {
         0 => cx.now(),
         _ => (cx.now() + delay).next_multiple_of(1000),
     };
+    schedule_at(cx, owner, time);
+}
+
+/// If the journal is too full for a move, requests [`Event::Offload`] for when it has space again, and returns true.
+pub(super) fn postpone(cx: &mut Effects<'_>, owner: BareJid<'_>) -> bool {
+    let is_congested = is_congested(cx);
+    if is_congested {
+        schedule_at(cx, owner, POSTPONED);
+    }
+    is_congested
+}
+
+fn is_congested(router: &Router) -> bool {
+    let Budget { used, limit } = store::budget(router);
+    used > limit / 8 * 5
+}
+
+fn schedule_at(cx: &mut Effects<'_>, owner: BareJid<'_>, time: u64) {
     let (owner, times) = (owner.as_str(), &cx.state(THIS).times);
     if is_on(cx) && times.get(owner).is_none_or(|it| time < *it) {
         cancel(cx, owner);
@@ -131,10 +158,10 @@ fn tick(cx: &mut Effects<'_>) {
     }
     let before = store::budget(cx).used;
     for _ in 0..TICK_OWNERS {
-        let Budget { used, limit } = store::budget(cx);
-        if used > limit / 8 * 5 {
+        let (schedule, used) = (cx.state(THIS), store::budget(cx).used);
+        if schedule.has_backlog() && schedule.paused_until <= cx.now() && is_congested(cx) {
             let until = cx.now() + RETRY;
-            return cx.change_state(THIS, |it| it.paused_until = until);
+            cx.change_state(THIS, |it| it.paused_until = until);
         }
         let Some(owner) = (used < before + TICK_BYTES).then(|| next(cx)).flatten() else {
             return;
@@ -145,15 +172,19 @@ fn tick(cx: &mut Effects<'_>) {
     }
 }
 
-/// Takes the next owner that is due, or else the next user of the sweep.
+/// Takes the next owner that is due. Unless paused, a postponed one comes next, and then the next user of the sweep.
 fn next(cx: &mut Effects<'_>) -> Option<String> {
     let schedule = cx.state(THIS);
-    if let Some((_, owner)) = schedule.order.first().filter(|it| it.0 <= cx.now()) {
+    let is_paused = schedule.paused_until > cx.now();
+    let due = schedule.order.first().filter(|it| it.0 <= cx.now());
+    let postponed = || schedule.order.range((POSTPONED, String::new())..).next();
+    if let Some((_, owner)) = due.or_else(|| postponed().filter(|_| !is_paused)) {
         let owner = owner.clone();
         cancel(cx, &owner);
         return Some(owner);
     }
-    let user = cx.users_after(schedule.sweep.as_ref()?).next();
+    let after = schedule.sweep.as_ref().filter(|_| !is_paused)?;
+    let user = cx.users_after(after).next();
     let user = user.map(|(jid, _)| jid.to_string());
     cx.change_state(THIS, |it| it.sweep.clone_from(&user));
     user

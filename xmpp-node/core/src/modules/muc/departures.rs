@@ -14,9 +14,8 @@ use super::extension::{RoomEvent, emit};
 use super::messages::is_forged;
 use super::owner::destroy_room;
 use super::shared_nicks::take_client;
-use super::shares;
 use super::suspension::is_held;
-use super::{Occupant, Role, THIS, find_room};
+use super::{Occupant, Role, THIS, find_room, shares, stored_history};
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
@@ -212,9 +211,14 @@ fn take_occupants(
             cx.state(THIS).nick(address, room)?;
             client = take_client(cx, room, &departure.nick, address);
         }
+        let stays = client.is_some();
+        let occupant = client.or_else(|| take_occupant(cx, room, &departure.nick))?;
+        for address in occupant.addresses() {
+            stored_history::leave(cx, room, address);
+        }
         Some(Gone {
-            stays: client.is_some(),
-            occupant: client.or_else(|| take_occupant(cx, room, &departure.nick))?,
+            stays,
+            occupant,
             departure,
         })
     });

@@ -252,6 +252,9 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     let Some(old) = take_occupant(cx, room, nick) else {
         return;
     };
+    for address in old.addresses() {
+        stored_history::leave(cx, room, address);
+    }
     let from = format!("{room}/{nick}");
     let attributes = [("from", from.as_str()), ("type", "unavailable")];
     let presence = RoutedStanza::made(Kind::Presence, &attributes, "");

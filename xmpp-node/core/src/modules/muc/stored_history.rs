@@ -45,6 +45,9 @@ pub(in crate::modules) fn offload_history(
     if let Some(left @ 1..) = (newest + IDLE).checked_sub(cx.now()) {
         return offload::schedule(cx, room, left);
     }
+    if offload::postpone(cx, room) {
+        return;
+    }
     let old = room_history::index(cx, room).map_or(&[][..], |it| &it.rows);
     let mut all = [old, &new].concat();
     // An import can bring older messages later.
@@ -144,6 +147,13 @@ pub(super) fn time_out(cx: &mut Effects<'_>, room: BareJid<'_>) {
         } else if !welcome(cx, room, &address, None) {
             remove_full(cx, room, vec![address]);
         }
+    }
+}
+
+/// Ends the wait of an address that has left, so that it starts anew if it joins again.
+pub(super) fn leave(cx: &mut Effects<'_>, room: BareJid<'_>, address: &Jid) {
+    if room_history::is_newcomer(cx, room, address) {
+        room_history::take_newcomer(cx, room, address);
     }
 }
 

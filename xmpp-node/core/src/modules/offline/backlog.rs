@@ -21,6 +21,10 @@ pub(super) const BACK: u64 = 1 << 32;
 const ADDRESSES: usize = 1024;
 /// The key of all further senders.
 const OTHERS: u64 = 0;
+/// The maximum number of full JIDs in `to` that are counted, since a sender can invent them. Messages for others wait for presence.
+const RECIPIENTS: usize = 16;
+/// The keys of those full JIDs. They have a range of their own, so that they can be counted.
+const RECIPIENT_KEYS: Range<u64> = 1..1 << 44;
 
 /// The offline messages of a user that are in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,9 +119,14 @@ impl Backlog {
         })
     }
 
-    /// The messages for which a party was charged, or those to a full JID.
+    /// The messages for which a party was charged.
     pub(crate) fn of_address(&self, address: &str) -> Load {
         self.sum(|it| it.of(checksum(address)))
+    }
+
+    /// Whether a message is known to be for this full JID.
+    pub(super) fn names(&self, client: &str) -> bool {
+        self.sum(|it| it.of(recipient_key(client))).stanzas > 0
     }
 
     /// Whether a message may come from one of these log entries.
@@ -133,7 +142,7 @@ impl Backlog {
 }
 
 impl Stored for Backlog {
-    /// [`ADDRESSES`] bounds it.
+    /// [`ADDRESSES`] and [`RECIPIENTS`] bound it.
     fn size(&self) -> u64 {
         0
     }
@@ -157,10 +166,13 @@ impl Summary {
         let sender = sender_key(&item.stanza);
         let has_space = |key: &u64| self.addresses.len() < ADDRESSES || self.of(*key).0 > 0;
         let recipient = item.stanza.to().filter(|it| it.contains('/'));
+        let recipient = recipient.map(|it| recipient_key(&it)).filter(|key| {
+            self.of(*key).0 > 0 || self.addresses.range(RECIPIENT_KEYS).count() < RECIPIENTS
+        });
         let keys = [
             Some(sender).filter(has_space).or(Some(OTHERS)),
             payer.map(checksum).filter(|it| *it != sender),
-            recipient.map(|it| checksum(&*it)).filter(has_space),
+            recipient,
         ];
         let keys: Vec<u64> = keys.into_iter().flatten().collect();
         let count = |sum: &mut (u64, u64)| *sum = (sum.0 + 1, sum.1 + item.cost());
@@ -203,6 +215,10 @@ impl StoredItem {
         let item = head.item(Bytes::copy_from_slice(text))?;
         Some(Self { item, cost, keys })
     }
+}
+
+fn recipient_key(client: &str) -> u64 {
+    (checksum(client) % RECIPIENT_KEYS.end).max(RECIPIENT_KEYS.start)
 }
 
 fn sender_key(stanza: &RoutedStanza) -> u64 {

@@ -29,6 +29,9 @@ pub(super) fn schedule(cx: &mut Effects<'_>, user: BareJid<'_>) {
 
 /// Moves a part of a user's queue to the store. Messages whose position is between those of stored ones stay in memory.
 pub(super) fn write(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    if cx.account(user).is_none_or(|it| it.offline.is_empty()) || offload::postpone(cx, user) {
+        return;
+    }
     let Some(account) = cx.account(user).filter(|it| !it.is_temporary()) else {
         return;
     };

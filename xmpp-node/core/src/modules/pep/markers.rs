@@ -8,13 +8,15 @@
 //!
 //! A node stays in memory if it has a large item, or other settings than XEP-0490 prescribes.
 
+mod single_rows;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::access::readable;
-use super::config::SendLast;
-use super::directory::{ITEMS, Item, Node, Payload};
+use super::config::{Config, SendLast};
+use super::directory::{Directory, ITEMS, Item, Node, Payload};
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, publishing, reading};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -51,6 +53,11 @@ impl Load {
         Some(RoutedStanza::restored(Kind::Iq, *tag_len, text.0.to_vec()))
     }
 
+    fn is_configuration(&self) -> bool {
+        let request = self.request().filter(|_| self.is_change());
+        request.is_some_and(|it| it.children().any(|it| it.child("configure").is_some()))
+    }
+
     fn is_change(&self) -> bool {
         self.request()
             .is_some_and(|it| it.stanza_type().as_deref() == Some("set"))
@@ -71,6 +78,11 @@ impl Node {
     pub(super) fn has_chunks(&self) -> bool {
         chunks(self).next().is_some()
     }
+}
+
+/// Whether a small marker that is published with these settings will move to a chunk.
+pub(super) fn will_move(router: &Router, all: &Directory, config: &Config) -> bool {
+    offload::is_on(router) && is_standard(config) && all.node(NODE).is_none_or(has_no_single_rows)
 }
 
 /// Schedules the move of markers after one was published.
@@ -95,6 +107,9 @@ pub(super) fn move_out(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     }
     let inline = node.items.iter().filter(|it| it.chunk().is_none());
     let bytes: u64 = inline.map(Item::size).sum();
+    if bytes > 0 && offload::postpone(cx, owner) {
+        return;
+    }
     // A new chunk would make a running lookup incomplete.
     let is_loading = |id: &SessionId| {
         cx.session(*id).is_some_and(|it| it.attached.is_some()) && loads(cx, *id).next().is_some()
@@ -145,9 +160,13 @@ pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<O
     if waits {
         return Some(begin(cx, iq.sender, owner, Some(iq.stanza)));
     }
-    if count >= 2 * CHUNKS && request.is_of_owner() && loads(cx, iq.sender).next().is_none() {
+    if request.is_of_owner() && loads(cx, iq.sender).next().is_none() {
         // If the lookup is refused, the next request tries again.
-        let _ = begin(cx, iq.sender, owner, None);
+        if count >= 2 * CHUNKS {
+            let _ = begin(cx, iq.sender, owner, None);
+        } else {
+            single_rows::fetch(cx, iq.sender, owner);
+        }
     }
     None
 }
@@ -155,6 +174,9 @@ pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<O
 /// Serves a request whose lookup has ended.
 pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, load: &Load, answer: &Answer) {
     let outcome = match (answer, load.owner.entity()) {
+        (Ok(page), Some(owner)) if !lookup.query.ids.is_empty() => {
+            return single_rows::absorb(cx, lookup, owner, page);
+        }
         (Ok(page), Some(owner)) => serve(cx, lookup, (owner, load), page),
         (Err(failure), _) => Outcome::Error((*failure).into()),
         (Ok(_), None) => return,
@@ -216,6 +238,13 @@ fn serve(
     let may_write = store::claim(cx, bytes as usize, Priority::Normal).is_ok();
     if let Some(request) = request.as_ref().filter(|_| load.is_change() && !may_write) {
         return PepError::no_space(cx).answer(cx.level(), request);
+    }
+    // These markers will stay in memory.
+    let growth = bytes.saturating_sub(before.iter().map(Item::size).sum());
+    let stays = !may_move(node) || load.is_configuration();
+    if stays && growth > 0 && cx.claim_for(THIS, owner, growth).is_err() {
+        let refusal = request.map(|it| PepError::no_space(cx).answer(cx.level(), &it));
+        return refusal.unwrap_or(Outcome::Handled);
     }
     let is_read_only = !is_partial && !load.is_change() && may_move(node);
     if is_read_only && (chunks(node).count() < CHUNKS || !may_write) {
@@ -354,8 +383,14 @@ fn chunks(node: &Node) -> impl Iterator<Item = RowId> {
 }
 
 fn may_move(node: &Node) -> bool {
+    is_standard(&node.config) && has_no_single_rows(node)
+}
+
+fn is_standard(config: &Config) -> bool {
+    config.kept() == usize::from(ITEMS) && config.send_last == SendLast::Never
+}
+
+fn has_no_single_rows(node: &Node) -> bool {
     let is_small = |it: &Item| it.inline().is_some() || it.chunk().is_some();
-    node.config.kept() == usize::from(ITEMS)
-        && node.config.send_last == SendLast::Never
-        && node.items.iter().all(is_small)
+    node.items.iter().all(is_small)
 }

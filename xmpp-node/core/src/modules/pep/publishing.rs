@@ -132,7 +132,7 @@ pub(super) fn check_space(
     text: &str,
 ) -> Result<(), PepError> {
     let all = directory(cx, owner);
-    let is_inline = is_inline(all, name, text);
+    let is_inline = is_inline(cx, all, (name, config), text);
     if id.len() > NAME_BYTES {
         return Err(PepError::unacceptable(
             "the id of an item may have 1023 bytes",
@@ -218,7 +218,7 @@ pub(super) fn put(
     text: &str,
 ) {
     let all = directory(cx, owner);
-    let payload = if is_inline(all, name, text) || config.kept() == 0 {
+    let payload = if is_inline(cx, all, (name, &config), text) || config.kept() == 0 {
         Payload::Inline(text.to_owned())
     } else {
         let collection = open_collection(cx, owner);
@@ -280,10 +280,17 @@ pub(super) fn remove_items(
     }
 }
 
-/// Small items go to the store too once a user has many, so that they leave space for nodes and bookmarks.
-fn is_inline(all: &Directory, name: &str, text: &str) -> bool {
+/// Small items go to the store too once a user has many, so that they leave space for nodes and bookmarks. Read markers that
+/// will move there together are exempt.
+fn is_inline(
+    router: &Router,
+    all: &Directory,
+    (name, config): (&str, &Config),
+    text: &str,
+) -> bool {
+    let will_move = name == markers::NODE && markers::will_move(router, all, config);
     matches!(name, bookmarks::NODE | avatar::METADATA)
-        || text.len() <= INLINE_BYTES && all.memory_bytes() < MEMORY_BYTES / 4
+        || text.len() <= INLINE_BYTES && (will_move || all.memory_bytes() < MEMORY_BYTES / 4)
 }
 
 /// The one child of an element.

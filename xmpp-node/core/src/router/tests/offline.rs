@@ -1,5 +1,7 @@
 //! Offline messages in the store.
 
+mod bounds;
+
 use std::ops::Range;
 
 use super::rooms::{Place, client, full, session};

@@ -11,6 +11,15 @@ impl Harness {
         self.propose(1, &store::Command::Start(7).into());
     }
 
+    /// Sets the budget of a module, or resets it to the default.
+    pub(super) fn set_module_budget(&mut self, module: &str, bytes: Option<u64>) {
+        let change = LimitChange {
+            budgets: vec![(module.to_owned(), bytes)],
+            ..LimitChange::default()
+        };
+        self.propose(1, &Command::SetLimits(Box::new(change)));
+    }
+
     /// Lets time pass, and proposes the ticks that are due. Further entries have the new time.
     pub(super) fn wait(&mut self, seconds: u64) {
         let now = self.stopped.unwrap_or(self.index * 1000) + seconds * 1000;

@@ -228,3 +228,21 @@ fn an_imported_history_is_read_from_the_archive() {
         ["eve: (late) one", "eve: (late) two", "room: "]
     );
 }
+
+#[test]
+fn a_newcomer_who_leaves_and_joins_again_starts_anew() {
+    let mut chat = Chat::with_idle_room();
+    chat.join("cat", "");
+    chat.leave("cat");
+    chat.join("cat", "maxstanzas='0'");
+    assert_eq!(chat.messages("cat"), ["room: "]);
+    chat.join("dan", "");
+    chat.leave("dan");
+    chat.chat("ann", "three");
+    chat.join("dan", "maxstanzas='2'");
+    chat.serve();
+    assert_eq!(
+        chat.messages("dan"),
+        ["bob: (late) two", "ann: (late) three", "room: "]
+    );
+}

@@ -199,3 +199,41 @@ fn an_export_has_stored_markers_and_an_import_does_not_replace_them() {
         "{parts:?}"
     );
 }
+
+#[test]
+fn the_markers_of_a_user_with_much_in_memory_leave_it_too() {
+    for level in [Level::V0_3, Level::V0_4] {
+        let mut world = World::of(Place::new().at_level(level));
+        let text = "x".repeat(2000 - marker("").len());
+        (0..130).for_each(|it| world.mark(&format!("c{it}"), &text));
+        assert_eq!(world.model.rows.is_empty(), level == Level::V0_4);
+        if level == Level::V0_3 {
+            world.harness.raise();
+        }
+        world.mark("c130", &text);
+        world.rest();
+        assert_eq!(world.model.rows.len(), 1);
+        assert!(world.memory() < 2000);
+        let expected: Vec<_> = (0..=130).map(|it| format!("c{it}={text}")).collect();
+        assert!(world.markers() == expected.join(" "));
+    }
+}
+
+#[test]
+fn markers_return_to_memory_only_within_the_budget() {
+    let mut world = World::new();
+    world.mark("a", &"x".repeat(1000));
+    world.rest();
+    let memory = world.memory();
+    world.harness.set_module_budget("pep", Some(memory + 500));
+    let form = form(&[("max_items", "2")]);
+    let answer = world.manage(
+        "set",
+        &format!("<configure node='{NODE}'>{form}</configure>"),
+    );
+    assert_eq!(
+        (answer.as_str(), world.memory()),
+        ("resource-constraint", memory)
+    );
+    assert!(world.markers().starts_with("a=x"));
+}
