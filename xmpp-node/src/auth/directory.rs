@@ -25,7 +25,7 @@ use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatu
 use xmpp_node_api::config::Fault;
 
 use self::users::UpdateError;
-pub(crate) use self::users::Users;
+pub(crate) use self::users::{MaxUsers, Users};
 use crate::runtime::lock;
 use crate::runtime::workers::Requester;
 

@@ -20,6 +20,7 @@ use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
 
+use crate::auth::directory::MaxUsers;
 use crate::auth::directory::Directory;
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
@@ -32,8 +33,7 @@ use crate::security::tls::Shown;
 #[derive(Debug)]
 pub struct Domains {
     first: Arc<Served>,
-    /// `clients.users`, if the file sets it.
-    max_users: Option<u32>,
+    pub(crate) max_users: MaxUsers,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
@@ -79,7 +79,7 @@ impl Domains {
         };
         Self {
             first: Arc::new(first),
-            max_users,
+            max_users: MaxUsers(max_users),
             sealing,
             opened: Mutex::default(),
         }
@@ -87,7 +87,7 @@ impl Domains {
 
     /// The maximum number of users in all domains together.
     pub(crate) fn max_users(&self, router: &Router) -> u32 {
-        self.max_users.unwrap_or_else(|| router.size().max_users())
+        self.max_users.get(router)
     }
 
     /// The first domain as the node's file has it.

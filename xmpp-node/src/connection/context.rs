@@ -152,7 +152,7 @@ impl StreamContext {
             applied: &self.applied,
             proposals: &self.proposals,
             contact: &self.contact,
-            domains: &self.domains,
+            max_users: self.domains.max_users,
             domain: &directory.domain,
         }
     }

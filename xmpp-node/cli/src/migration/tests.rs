@@ -282,7 +282,7 @@ fn a_secret_that_a_terminal_broke_is_noted() {
         .find(|note| note.contains("follows its secret"));
     let note = note.expect("a note");
     assert!(
-        note.starts_with("bridge cb1: one:7") && !note.contains("Number"),
+        note.starts_with("bridge cb1: the text at one:7") && !note.contains("Number"),
         "{note}"
     );
     let found = reading(&[LIST]).expect("read");

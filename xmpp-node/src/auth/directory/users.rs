@@ -8,11 +8,10 @@ use tracing::info;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
 use xmpp_core::modules::shared_roster::{self, Membership};
-use xmpp_core::router::{Command, ConfigureError};
+use xmpp_core::router::{Command, ConfigureError, Router};
 use xmpp_core::stream::Login;
 
 use super::Person;
-use crate::auth::domains::Domains;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
@@ -22,12 +21,22 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The users that are looked at while the router is locked.
 const STEP: usize = 256;
 
+/// The maximum number of users in all domains together: `clients.users` if the file sets it, or else what the cluster's size allows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MaxUsers(pub(crate) Option<u32>);
+
+impl MaxUsers {
+    pub(crate) fn get(self, router: &Router) -> u32 {
+        self.0.unwrap_or_else(|| router.size().max_users())
+    }
+}
+
 /// The users of one domain.
 pub(crate) struct Users<'a> {
     pub(crate) applied: &'a AppliedState,
     pub(crate) proposals: &'a Proposals,
     pub(crate) contact: &'a LeaderContact,
-    pub(crate) domains: &'a Domains,
+    pub(crate) max_users: MaxUsers,
     pub(crate) domain: &'a str,
 }
 
@@ -105,7 +114,7 @@ impl Users<'_> {
                 return Err(UpdateError::AnotherPerson);
             }
             let subject = person.subject.as_str().into();
-            let most = self.domains.max_users(&self.applied.router());
+            let most = self.max_users.get(&self.applied.router());
             let command = accounts::Command::Admit {
                 user: user.clone(),
                 expected,

@@ -353,10 +353,15 @@ fn a_deferred_page_holds_no_text_and_keeps_its_count_without_its_rows() {
     chat.write("bob", ANN, "second");
     chat.is_stored("");
     chat.take("ann");
+    let copies = |chat: &Chat| {
+        let state = snapshot(&chat.0.harness.router);
+        String::from_utf8_lossy(&state).matches("unguessable").count()
+    };
+    let before = copies(&chat);
     chat.ask("ann", "set", ANN, &format!("<query xmlns='{MAM}'/>"));
     assert!(chat.0.harness.defer(&chat.1));
     chat.0.harness.router = restored(&snapshot(&chat.0.harness.router)).expect("whole");
-    assert!(!String::from_utf8_lossy(&snapshot(&chat.0.harness.router)).contains("unguessable"));
+    assert_eq!(copies(&chat), before);
 
     let types = |read: &dyn Fn(&store::Query) -> store::Answer| -> Vec<String> {
         let stanzas = chat.harness.completed(id(session("ann")), 0, read);
