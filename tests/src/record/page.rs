@@ -127,23 +127,24 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Morning => (
             "Mass login",
-            "Users log in to all nodes, 32 at a time. Each fetches the roster and sends presence with capabilities (XEP-0115), which no\n\
-             server queries because PEP is disabled. The run ends when every user has received the presence of all contacts; each presence\n\
-             counts as a delivery. Latency is the time from connecting to receiving the roster. The other servers load rosters at login,\n\
-             while this server keeps them in memory.",
+            "Users log in to all nodes, 32 at a time. Each user fetches the roster and sends presence with capabilities (XEP-0115). No\n\
+             server queries these capabilities, because PEP is disabled. The run ends when every user has received the presence of all\n\
+             contacts; each presence counts as a delivery. Latency is the time from connecting to receiving the roster. The other\n\
+             servers load rosters at login, while this server keeps them in memory.",
             &[],
         ),
         Part::Conference => (
             "A large conference",
-            "Participants on all nodes join one room at a constant rate, with 2 kB presences. The run ends when everyone has received all\n\
-             presences; each counts as a delivery. Latency is the time until participants receive their own presence. Logins are excluded.",
+            "Participants on all nodes join one room at a constant rate, with 2 kB presences. The run ends when everyone has received\n\
+             all presences. Each received presence counts as a delivery. Latency is the time until participants receive their own\n\
+             presence. Logins are excluded.",
             &[],
         ),
         Part::Calls => (
             "Many small conferences",
-            "Participants join rooms of 8 at a constant rate. One focus sends each a 30 kB Jingle `session-initiate`, receives a 10 kB\n\
-             `session-accept`, and sends a 3 kB `source-add` to each earlier participant. Each presence, request and result counts as a\n\
-             delivery.",
+            "Participants join rooms of 8 at a constant rate. A single conference focus sends each new participant a 30 kB Jingle\n\
+             `session-initiate`, receives a 10 kB `session-accept`, and sends a 3 kB `source-add` to each earlier participant. Each\n\
+             presence, request and result counts as a delivery.",
             &[],
         ),
         Part::Large => (
@@ -153,10 +154,10 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Resume => (
             "Session resumption",
-            "All clients are connected to the leader, which is killed. They reconnect to one other node simultaneously and resume their\n\
-             sessions. A bridge sends each client one message before the kill and one after it. CPU time covers the two surviving nodes\n\
-             until all messages arrive, and is compared with the same number of bare TLS handshakes. Latency is the time to resume a\n\
-             session.",
+            "All clients are connected to the leader, which is killed. The clients all reconnect to the same surviving node\n\
+             simultaneously and resume their sessions. A bridge sends each client one message before the kill and one after it. CPU\n\
+             time covers the two surviving nodes until all messages arrive, and is compared with the same number of bare TLS\n\
+             handshakes. Latency is the time to resume a session.",
             &[],
         ),
         Part::Idle => (
@@ -198,11 +199,12 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         ),
         Part::Archive => (
             "With an archive",
-            "Twenty users on all nodes chat in pairs, and each message is archived for both. Each of our three nodes writes it to SQLite,\n\
-             ejabberd to PostgreSQL, and Prosody to SQLite, all with their default durability. Prosody is also measured with a\n\
-             write-ahead log (WAL), although this Prosody version has no setting for it. CPU time includes the database,\n\
-             and is measured until our stores have synced the last message (for all servers, at least 1.3 s after that message). Queries then check that\n\
-             the archives have grown by two messages for each delivery.",
+            "Twenty users on all nodes chat in pairs, and each message is archived for both its sender and its recipient. Each of this\n\
+             server's three nodes writes to SQLite, ejabberd writes to PostgreSQL, and Prosody writes to SQLite. All use their default\n\
+             durability settings. Prosody is also measured with a write-ahead log (WAL), although this Prosody version has no setting\n\
+             for it. CPU time includes the database, and is measured until at least 1.3 s after the last message. For this server, the\n\
+             measurement also continues until the stores have synced that message. Queries then check that the archives have grown by\n\
+             two messages for each delivery.",
             &[],
         ),
         Part::Uploads => (

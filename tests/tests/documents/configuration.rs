@@ -179,7 +179,7 @@ fn page() -> Result<String> {
          Relative paths are relative to the directory of the file. Durations are strings such as `\"150ms\"`, `\"30s\"`, `\"10m\"`; sizes\n\
          are bytes. The file contains no secrets: private keys are in separate files, and the secrets of bridges are in the replicated state.\n\
          Use the same limits and timing on all nodes. Each node applies its own values, except for `timing.detach_timeout`, which comes from the leader.\n\
-         Three limits are different: `session_queue_stanzas`, `session_queue_bytes` and `state_bytes` are part of the replicated state\n\
+         Three limits are cluster-wide: `session_queue_stanzas`, `session_queue_bytes` and `state_bytes` are part of the replicated state\n\
          after `initialize`. Later changes in the file have no effect; a node reports differing values at startup.\n"
     );
     for (section, _, _) in SECTIONS {

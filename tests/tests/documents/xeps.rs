@@ -67,8 +67,8 @@ const PAGE: &str = "# Supported XEPs
 
 The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list in machine-readable form (XEP-0453). A module
 offers its XEPs once the cluster has reached the listed [level](../how-to/upgrade.md#cluster-levels); a new cluster starts at the highest level.
-[Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and [rooms](../how-to/rooms.md) describe the differences from the standards. Extensions that
-need no server support, such as receipts, chat states and Jingle, pass through unchanged.
+For differences from the standards, see [Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and
+[Rooms](../how-to/rooms.md). Extensions that need no server support, such as receipts, chat states and Jingle, pass through unchanged.
 
 | Standard | Name | Module | Level |
 |---|---|---|---|
