@@ -238,7 +238,7 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
         (true, Some(bridge)) => {
             let message = format!(
                 "jicofo is not in {}, the room that the videobridges joined: set the same JVB_BREWERY_MUC \
-                 for both, or restart jicofo",
+                 for jicofo and the videobridges, or restart jicofo",
                 bridge.brewery
             );
             return told(Some(false), "OtherBrewery", message);

@@ -104,7 +104,7 @@ pub enum DemoError {
         line: String,
     },
     /// The demo was interrupted before the cluster ran.
-    #[error("stopped before the cluster was up")]
+    #[error("the demo was stopped before the cluster was up")]
     Interrupted,
     /// The demo was interrupted twice.
     #[error("stopped immediately; the nodes were killed")]

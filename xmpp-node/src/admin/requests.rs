@@ -371,7 +371,9 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         }
         ConsensusError::Untrusted(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "check that the address is the peer port (default: 7222), not a port for clients or bridges; if it is, the two nodes do not trust each other: add both certificates to the trust bundle of each node (`xmpp cluster trust`), or issue both from the same CA (`peer.ca`)",
+                "check that the address is the peer port (default: 7222), not a port for clients or bridges. If the port is \
+                 correct, the two nodes do not trust each other: add the certificates of both nodes to the trust bundle of \
+                 each node (`xmpp cluster trust`), or issue both certificates from the same CA (`peer.ca`)",
             );
         }
         ConsensusError::NoSuccessor => ErrorCode::Unavailable,

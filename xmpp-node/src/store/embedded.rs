@@ -172,7 +172,7 @@ impl Embedded {
         }
         let (dir, free, reserve) = (self.dir.display(), free >> 20, reserve >> 20);
         Err(Error::Full(format!(
-            "the disk of {dir} has {free} MiB free, and {reserve} MiB are reserved; enlarge the disk"
+            "the disk of {dir} has {free} MiB free, but at least {reserve} MiB must remain free; enlarge the disk"
         )))
     }
 
@@ -204,7 +204,7 @@ fn require_copy(original: &Path, copy: &Path) -> io::Result<()> {
     for name in names().iter().filter(|it| original.join(it).exists()) {
         if !copy.join(name).exists() || !is_equal(&original.join(name), &copy.join(name))? {
             return Err(io::Error::other(format!(
-                "both this directory and {} contain a store; nothing was deleted; move the outdated store elsewhere",
+                "both this directory and {} contain a store, and neither store was deleted: move the outdated store elsewhere",
                 original.display()
             )));
         }

@@ -58,7 +58,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
         ))
     };
     let skipped = |(path, reason): &(String, String)| {
-        let what = "the file contains a PEM block that may be ignored";
+        let what = "the file contains a PEM block that the node or other programs ignore";
         Finding::new(
             Code::BlockSkipped,
             Severity::Warning,
@@ -66,7 +66,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             what,
         )
         .seen(reason)
-        .mended_by("convert the block if it is needed, and delete it otherwise")
+        .mended_by("if you need the block, convert it to a supported format; otherwise, delete it")
     };
     let mut found: Vec<_> = files.warnings.iter().map(skipped).collect();
     match &files.key {

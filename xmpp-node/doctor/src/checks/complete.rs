@@ -96,7 +96,7 @@ fn incomplete(facts: &Facts, service: Service) -> Option<Finding> {
     }
     let names: Vec<&str> = missing.iter().map(|node| node.node).collect();
     let what = format!(
-        "no SRV record points to {}, so connections cannot fail over to it",
+        "no SRV record points to {}, so connections cannot fail over to every member",
         names.join(", ")
     );
     let severity = match service {

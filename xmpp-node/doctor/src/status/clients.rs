@@ -44,26 +44,26 @@ fn finding(refusal: &ClientRefusal) -> Finding {
              minimum version is TLS 1.2"
         }
         Cause::ProxyProtocol => {
-            "add the proxy to clients.trusted_proxies and the listener to clients.proxy_protocol (for \
-             bridges: component.trusted_proxies), or disable the PROXY protocol in the proxy"
+            "add the proxy to clients.trusted_proxies (for bridges: component.trusted_proxies) and the client listener to \
+             clients.proxy_protocol, or disable the PROXY protocol in the proxy"
         }
         Cause::UntrustedProxy => {
-            "if that address is one of your proxies, add it to clients.trusted_proxies"
+            "if the rejected connections come from one of your proxies, add its address to clients.trusted_proxies"
         }
-        Cause::Origin => "if you trust that web page, add its origin to clients.websocket_origins",
+        Cause::Origin => "if you trust the web page that opened the connections, add its origin to clients.websocket_origins",
         Cause::Upgrade => {
             "configure the proxy to use HTTP/1.1, preserve the path /xmpp-websocket, and forward the headers \
              Upgrade, Connection and Sec-WebSocket-*"
         }
         Cause::Limit => {
-            "raise that limit on all nodes; if the address belongs to a proxy, add it to clients.trusted_proxies"
+            "raise the reported limit on all nodes; if the connections come from a proxy, add its address to clients.trusted_proxies"
         }
         Cause::JitsiPassword => {
-            "set the same password in the Jitsi component and in the cluster: `xmpp jitsi setup` reads it \
-             from Jitsi's .env, and spec.jitsi reads it from a Secret"
+            "set the same password in the Jitsi component and in the cluster: `xmpp jitsi setup` reads the password from \
+             Jitsi's .env, and the operator reads it from the Secret named in spec.jitsi"
         }
         Cause::TooManyFailures => {
-            "find out which client at that address uses a wrong password; if the address belongs to a proxy, \
+            "find out which client at the reported address uses a wrong password; if the address belongs to a proxy, \
              add it to clients.trusted_proxies"
         }
         Cause::Other => "check the node's log for details",

@@ -92,10 +92,10 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         false => Severity::Fault,
     };
     let unseen = |bridge: &Videobridge| {
-        let what = "jicofo cannot use a videobridge because the two are in different rooms";
+        let what = "jicofo cannot use a videobridge because jicofo is not in the room that the videobridge joined";
         Finding::new(Code::VideobridgeUnseen, severity, format!("videobridge {}", bridge.name), what)
             .seen(format!("the videobridge is in {}", bridge.brewery))
-            .mended_by("set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for both; if the values already \
+            .mended_by("set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for jicofo and the videobridge; if the values already \
              match, restart jicofo")
     };
     // Without jicofo, that finding says it all.

@@ -24,10 +24,12 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
     };
     let fix = match (store.state, store.backend) {
         (StoreState::Filling, _) => {
-            "no action is required; do not remove another member until the copy has finished".to_owned()
+            "no action is required, but do not remove another member until the store has been copied".to_owned()
         }
         (StoreState::Gap, StoreBackend::Postgresql) => {
-            "if a restore is running, wait for it to finish; otherwise, start the database server that has the newest copy, or switch to that server with `xmpp store move postgresql`; only if no copy has the records, accept their loss with `xmpp store accept-gap`"
+            "if a restore is running, wait for it to finish. Otherwise, start the database server that has the newest copy, \
+             or switch to that server with `xmpp store move postgresql`. Only if no copy has the missing records, accept \
+             their loss with `xmpp store accept-gap`"
                 .to_owned()
         }
         (StoreState::Gap, StoreBackend::Sqlite) => {

@@ -233,7 +233,7 @@ fn micros(time: &Term) -> Result<u64, Error> {
 fn element(record: &Term, parent: &str) -> Result<Element, Error> {
     if !record.at(0).is("xmlel") {
         return Err(
-            "a field has no `xmlel` record: upgrade ejabberd so that it converts its tables".into(),
+            "a field does not store its XML as an `xmlel` record: upgrade ejabberd, which converts its tables to that format".into(),
         );
     }
     let mut element = Element::new(record.at(1).text()?, parent);

@@ -270,7 +270,7 @@ pub(super) fn archived(
     let time = time.ok_or(
         "an archived message lacks a <delay/> with a stamp in the format 2026-01-31T12:00:00Z",
     )?;
-    let text = text.ok_or("a <result/> of an archive lacks its <message/>")?;
+    let text = text.ok_or("a <result/> element in an archive contains no <message/> element")?;
     out.add_at(
         owner,
         time,

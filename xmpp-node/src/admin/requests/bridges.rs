@@ -245,7 +245,7 @@ impl Node {
                 ErrorCode::BridgeExists,
                 format!("name: bridge {bridge} already exists"),
             )
-            .with_fix("rotate its secret instead, or remove it first")),
+            .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
             Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("name: the room service already uses the name {bridge}"),

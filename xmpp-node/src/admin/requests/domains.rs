@@ -48,7 +48,9 @@ impl Node {
         for part in keep {
             match part {
                 DomainPart::Tokens if has_file_tokens && !stays_with_file => {
-                    return Err(invalid("tokens: these settings replace [clients.token] in the node configuration, and cannot reuse its keys".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
+                    return Err(invalid("tokens: these settings override [clients.token] in the node configuration, and do \
+                        not inherit the keys from that \
+                        section".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
                 }
                 DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
                 DomainPart::Certificate => new.certificate.clone_from(&old.certificate),

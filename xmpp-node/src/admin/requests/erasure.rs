@@ -112,7 +112,7 @@ impl Node {
             Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => conflict(
                 "the domain has users who are not scheduled for erasure",
-                "schedule their erasure too, or remove them",
+                "schedule these users for erasure too, or remove them",
             ),
             Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
                 "too many room services are already scheduled for erasure",

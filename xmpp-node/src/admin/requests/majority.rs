@@ -45,12 +45,12 @@ impl Node {
         let status = self.examined(voters).await;
         majority(&status, voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "repair or remove these members first; run `xmpp doctor` for instructions",
+                "repair or remove the listed members first; run `xmpp doctor` for instructions",
             )
         })?;
         stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("wait until these stores have caught up; `xmpp store show` on each member shows the progress")
+                .with_fix("wait until the listed stores have caught up; `xmpp store show` on each member shows the progress")
         })
     }
 

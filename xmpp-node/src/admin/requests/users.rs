@@ -152,7 +152,8 @@ impl Node {
                 ErrorCode::Unavailable,
                 "name: the cluster has the maximum number of users (clients.users)",
             )
-            .with_fix("run `xmpp cluster limits --expected-users COUNT`; if node.toml sets clients.users, raise clients.users; or remove an unused user")),
+            .with_fix("remove an unused user, or raise the limit with `xmpp cluster limits --expected-users COUNT` (if \
+                node.toml sets clients.users, raise clients.users there)")),
             other => other.map_err(|error| failure(self, error)),
         }
     }

@@ -155,7 +155,7 @@ impl Oidc {
             return Err(fault(
                 "oidc.issuer",
                 format!("the provider reports the issuer {}", found.issuer),
-                "use exactly this value, including any trailing slash",
+                "set the issuer to exactly this value, including any trailing slash",
             ));
         }
         Ok(found.jwks_uri)

@@ -102,7 +102,7 @@ async fn compare(
     if listed.is_empty() {
         return Err(fault(
             "ldap.filter",
-            "the directory returned no users who may log in; as a precaution, no user is disabled",
+            "the directory returned no users who may log in; as a precaution, the cluster does not disable any user",
             "check base, filter, login_groups and the read permissions of the bind account",
         ));
     }
@@ -120,7 +120,8 @@ async fn compare(
         return Err(fault(
             "ldap.filter",
             format!(
-                "{missing} users disappeared from the directory at the same time; as a precaution, no user is disabled for 30 minutes"
+                "{missing} users disappeared from the directory at the same time; as a precaution, the cluster waits 30 \
+                 minutes before it disables any user"
             ),
             "check that the server has all entries; if these users were removed on purpose, wait \
              or run `xmpp user disable`",

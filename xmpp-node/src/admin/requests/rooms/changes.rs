@@ -97,7 +97,7 @@ impl Node {
             };
             // `ann` is far more often a forgotten domain than the name of a host.
             if !is_listed && !address.contains(['@', '.']) {
-                return Err(invalid("would match an entire domain").with_fix(format!(
+                return Err(invalid("has no `@`, so it would match an entire domain").with_fix(format!(
                     "to specify a user, write {address}@{}",
                     router.domain()
                 )));

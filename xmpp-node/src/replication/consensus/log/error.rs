@@ -123,7 +123,7 @@ pub enum Damage {
     #[error("the segment does not continue the previous segment")]
     State,
     /// A segment ends elsewhere than the one after it says.
-    #[error("the segment ends here, not at byte {0}")]
+    #[error("the segment ends at this offset, but should end at byte {0}")]
     Length(u64),
 }
 

@@ -85,7 +85,7 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
         if ends && !form.is_checked("confirm") {
             return Err(invalid(
                 "confirm",
-                "a temporary room is destroyed as soon as it is empty",
+                "must be selected, because a temporary room is destroyed as soon as it is empty",
             ));
         }
         Ok(Request::SetRoom {

@@ -58,7 +58,7 @@ impl Session<'_> {
             fault(
                 field,
                 format!("{url} has no matching group with members"),
-                "correct the filter or group_base; members must be in member, uniqueMember or memberUid",
+                "correct the filter or group_base; a group must list its members in the attribute `member`, `uniqueMember` or `memberUid`",
             )
         };
         if let Some(login) = self.groups(settings.login_groups.as_deref()).await? {
