@@ -101,7 +101,8 @@ pub use self::web::{WebAccountsFrom, WebSpec};
     validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
 )]
 pub struct XmppClusterSpec {
-    /// The XMPP domain, a DNS name in lower case and ASCII form. The address of a bridge is `<bridge>.<domain>`. Immutable.
+    /// The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed later. Each bridge has the
+    /// address `<bridge>.<domain>`.
     #[schemars(
         length(min = 1, max = 200),
         regex(
@@ -145,14 +146,15 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ClientsSpec>,
 
-    /// The chat room service. If this field is not set, the operator does not change the service.
+    /// Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
+    /// unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rooms: Option<RoomsSpec>,
 
-    /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
-    /// enables all of them. Setting this field also enables client connections, chat rooms and the HTTPS port with an
-    /// Ingress, and sets the volume size to `10Gi`. Other fields can override these defaults. Removing the field
-    /// disables the services but keeps the stored data.
+    /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. Set
+    /// `chat: {}` to enable all of them. `chat` also enables client connections, chat rooms and the HTTPS port with an
+    /// Ingress, and sets the volume size to `10Gi`, unless you configure these in their own fields. Removing `chat`
+    /// disables the chat services but keeps the stored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat: Option<ChatSpec>,
 
@@ -170,34 +172,37 @@ pub struct XmppClusterSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
     pub room_services: Vec<RoomServiceSpec>,
 
-    /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing
-    /// this field causes a rolling restart; changing its subfields does not. Removing the field ends all
+    /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing this
+    /// field causes a rolling restart. Changing its subfields does not restart pods. Removing this field ends all
     /// conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
 
-    /// Enables the web pages, which `kubectl xmpp web` opens. They listen only on the loopback address of each pod. Adding or removing
-    /// this field restarts the pods one at a time; changing accounts does not. Default: disabled.
+    /// Enables the administration web pages. They are served only on the loopback address of each pod, so use
+    /// `kubectl xmpp web` to open them. Adding or removing this field restarts the pods one at a time. Changing web
+    /// accounts does not restart pods. Default: disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web: Option<WebSpec>,
 
-    /// Seconds to wait before erasing data that a configuration change removed. This applies when you remove a room
-    /// service, a domain or a user listed in a Secret, and when you shorten the retention period of messages or files.
-    /// The data becomes unavailable immediately, but reverting the change within the grace period restores it. A value
-    /// of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
+    /// Grace period, in seconds, before data removed by a configuration change is permanently erased. It applies when
+    /// you delete a user from a Secret, remove a room service or a domain, or shorten the retention period of messages
+    /// or files. The data becomes unavailable immediately, but reverting the change within the grace period restores
+    /// it. A value of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800
+    /// (seven days).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 315_360_000))]
     pub erasure_grace_period_seconds: Option<i64>,
 
-    /// Expected number of users. The limits, budgets, `resources` and initial volume size that you do not set follow
-    /// from it. A change restarts the pods one at a time if it changes their resources, and never resizes an existing
-    /// volume. By default, the limits allow for 10000 users, and the requests and volumes suit 1000.
+    /// Expected number of users. The operator uses this number to calculate the defaults for limits, memory budgets,
+    /// `resources` and the initial volume size. If a new value changes the pods' resources, the pods restart one at a
+    /// time. Existing volumes are not resized. If this field is not set, the limits are sized for 10000 users, and the
+    /// resource requests and volumes for 1000 users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub expected_users: Option<i32>,
 
-    /// CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
-    /// the memory request, whichever is higher. These defaults rise with `expectedUsers`.
+    /// CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory. The default memory
+    /// limit is 1Gi or the memory request, whichever is higher. These defaults rise with `expectedUsers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 
@@ -210,8 +215,8 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_template: Option<ServiceTemplate>,
 
-    /// Seconds to wait between removing a pod from the Services and stopping it, at most 600. Set this to the cache
-    /// TTL of the Kubernetes DNS server. Default 30, which matches most clusters.
+    /// Seconds to wait between removing a pod from the Services and stopping the pod, at most 600. Set this to the
+    /// cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in most Kubernetes clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 600))]
     pub drain_seconds: Option<i32>,
@@ -236,13 +241,14 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<PullPolicy>,
 
-    /// Limits on stanzas, connections and queues, and the memory budgets of modules. They apply to all members.
+    /// Limits on stanzas, connections and queues, and memory budgets for server modules such as `roster`. These
+    /// settings apply to all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitsSpec>,
 
-    /// Additional member settings, using the sections and keys of the node configuration file, such as `limits:
-    /// {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys that the
-    /// operator manages, such as ports and certificates, are rejected.
+    /// Additional settings for the members' configuration file (`node.toml`), using the same sections and keys.
+    /// Example: `limits: {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys
+    /// that the operator manages, such as ports and certificates, are rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "template::node_config")]
     pub config: Option<serde_json::Map<String, serde_json::Value>>,
@@ -270,7 +276,8 @@ pub struct XmppClusterSpec {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeSpec {
-    /// Name of the bridge, which is the first label of its address: at most 40 characters of `a-z`, `0-9` and `-`.
+    /// Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40 characters and may
+    /// contain only `a-z`, `0-9` and `-`.
     #[schemars(
         length(min = 1, max = 40),
         regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")
@@ -302,7 +309,7 @@ pub struct SecretKeyRef {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key in the Secret. Its value must have 1 to 1024 bytes. Default `secret`.
+    /// Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default `secret`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,

@@ -30,17 +30,18 @@ pub struct BackupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
-    /// Number of backups to keep. Older backups of the same cluster are deleted, unless a kept incremental backup
-    /// needs them. Default 14.
+    /// Number of backups to keep. Older backups of the same cluster are deleted, unless a retained incremental backup
+    /// depends on them. Default 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000))]
     pub keep: Option<i32>,
-    /// Writes only what has changed since the previous backup. A restore then needs all files back to the last full
-    /// backup. Recommended with `chat`. Default false.
+    /// Enables incremental backups, which contain only the changes since the previous backup. Restoring one requires
+    /// the preceding full backup and all incremental backups in between. Recommended if `spec.chat` is set. Default
+    /// false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incremental: Option<bool>,
-    /// With `incremental`, the number of days between two full backups. Erased data stays in the backups for up to
-    /// this many days longer than with full backups alone. Default 7.
+    /// Number of days between full backups when `incremental` is true. Incremental backups can extend the time that
+    /// erased data remains in backups by up to this number of days. Default 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 365))]
     pub full_every_days: Option<i32>,
@@ -115,16 +116,17 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
-    /// `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
-    /// service account in `podTemplate.spec.serviceAccountName`.
+    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
+    /// required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
+    /// service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+    /// `AWS_SESSION_TOKEN`.
     #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
     /// The CA used to verify the certificate of the S3 endpoint. Default: the standard public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
-    /// Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
-    /// `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
+    /// Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
+    /// `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub env: BTreeMap<String, String>,
@@ -145,7 +147,8 @@ pub struct RestoreSpec {
         regex(pattern = r"^[A-Za-z0-9_][A-Za-z0-9._-]*\.backup$")
     )]
     pub name: Option<String>,
-    /// A Secret that contains the private key for decrypting the backup, as written by `xmpp backup key`.
+    /// A Secret that contains the private key for decrypting the backup. This is the key that `xmpp backup key`
+    /// generated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_ref: Option<SecretKeyRef>,
     /// A Secret that contains the passphrase for decrypting the backup.

@@ -47,8 +47,8 @@ pub struct LimitsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10_000, max = 1_048_576))]
     pub max_stanza_bytes: Option<i64>,
-    /// Maximum number of connections per member, counting both bridges and clients. Default: three per expected user,
-    /// and at least 10000.
+    /// Maximum number of connections per member, counting both bridges and clients. Default: three times
+    /// `expectedUsers` or 10000, whichever is higher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1_000, max = 1_000_000))]
     pub connections: Option<i64>,
@@ -65,9 +65,9 @@ pub struct LimitsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 3_600))]
     pub detach_timeout_seconds: Option<i64>,
-    /// Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice
-    /// the sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget,
-    /// whose default follows from `expectedUsers`.
+    /// Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice the
+    /// sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget. The
+    /// default budgets are calculated from `expectedUsers`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub budgets: BTreeMap<String, Size>,

@@ -33,20 +33,20 @@ pub struct WebSocketSpec {
         )
     )]
     pub origins: Vec<String>,
-    /// Serves plain HTTP on this port, for proxies that terminate TLS and cannot re-encrypt traffic. WebSocket
-    /// connections are then accepted only from trusted proxies, and passwords cross the pod network unencrypted.
-    /// Default false.
+    /// Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your proxy terminates TLS
+    /// and cannot re-encrypt traffic. WebSocket connections are then accepted only from trusted proxies, and passwords
+    /// cross the pod network unencrypted. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain_http: bool,
-    /// The `appProtocol` value of this port in the Service `<cluster>-websocket`. Proxies use it to select the backend
-    /// protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+    /// The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies use it to select the
+    /// backend protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` if `plainHttp` is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
     pub app_protocol: Option<String>,
-    /// Creates an Ingress for this port.
+    /// Creates an Ingress for the WebSocket and BOSH port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ingress: Option<IngressSpec>,
-    /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for this port.
+    /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for the WebSocket and BOSH port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_route: Option<HttpRouteSpec>,
 }
@@ -118,7 +118,7 @@ pub struct GatewayRef {
 pub struct AnonymousSpec {
     /// Allows clients to log in anonymously.
     pub enabled: bool,
-    /// Maximum number of anonymous clients that each member admits. Default 1000, or 10000 with `spec.jitsi`.
+    /// Maximum number of anonymous clients that each member admits. Default 1000, or 10000 if `spec.jitsi` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub users: Option<i64>,

@@ -21,7 +21,8 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
-    /// Maximum amount of data that one user may store per day when the archive is enabled. Default `100Mi`.
+    /// Daily quota per user for archived messages and other stored data. Applies when `archive` is true. Default
+    /// `100Mi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub archive_daily_size: Option<String>,
@@ -37,8 +38,8 @@ pub struct ChatSpec {
     /// File uploads (XEP-0363).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
-    /// Uses PostgreSQL for the store. Adding, changing or removing this field migrates the data while the cluster
-    /// is running. Default: SQLite on each member's volume.
+    /// Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove this field, the data
+    /// is migrated while the cluster keeps running. Default: SQLite on each member's volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSpec>,
 }
@@ -59,7 +60,7 @@ pub struct UploadSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@?#]+$"))]
     pub url: Option<String>,
-    /// Maximum file size, such as `5Mi`. Default `10Mi`, or `1Gi` with `s3`.
+    /// Maximum file size, such as `5Mi`. Default `10Mi`, or `1Gi` if `s3` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub file_size: Option<String>,
@@ -89,15 +90,16 @@ pub type UploadS3Spec = S3Spec;
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PostgresqlSpec {
-    /// Name of a Secret that contains the connection URL. With CloudNativePG, use its Secret `<cluster>-app`. The
-    /// operator never changes the Secret.
+    /// Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret `<database cluster>-app`.
+    /// The operator never changes the Secret.
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
     /// The Secret key whose value is the connection URL. Default `uri`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
-    /// The CA used to verify the database server's certificate. With CloudNativePG, use its Secret `<cluster>-ca`.
+    /// The CA used to verify the database server's certificate. With CloudNativePG, use the Secret
+    /// `<database cluster>-ca`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
 }

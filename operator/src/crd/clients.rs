@@ -25,14 +25,14 @@ pub struct ClientsSpec {
     #[schemars(range(min = 5, max = 86_400))]
     pub idle_timeout_seconds: Option<i64>,
     /// Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
-    /// Default: `limits.detachTimeoutSeconds`. If neither field is set, a session can be resumed for 600 seconds
-    /// after a member failure.
+    /// Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
+    /// `limits.detachTimeoutSeconds`, the timeout after a member failure is 600 seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,
-    /// CAs for login with a client certificate instead of a password. The certificate must contain the user's
-    /// address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes take effect without a restart. By
-    /// default, certificate login is disabled.
+    /// The CAs that are trusted when users log in with a client certificate instead of a password. The client
+    /// certificate must contain the user's address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes
+    /// take effect without a restart. By default, certificate login is disabled.
     #[serde(default, rename = "clientCA", skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<CaRef>,
     /// The source of users and their passwords. If this field is not set, the operator does not change any users,

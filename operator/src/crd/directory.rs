@@ -31,8 +31,8 @@ pub struct DirectorySpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LdapSpec {
-    /// URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
-    /// STARTTLS.
+    /// URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
+    /// `ldap://HOST[:PORT]` for STARTTLS.
     #[schemars(
         length(min = 1, max = 8),
         inner(length(max = 300), regex(pattern = r"^ldaps?://[^/@ ]+/?$"))
@@ -59,8 +59,8 @@ pub struct LdapSpec {
     /// TLS mode for LDAP connections. Default `Verified`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<LdapTlsKind>,
-    /// An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
-    /// same user name from logging in to the account.
+    /// An LDAP attribute, such as `entryUUID`, that uniquely identifies a person. If a user name is later reassigned to
+    /// someone else, this attribute prevents the new person from logging in to the existing account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub id_attribute: Option<String>,
@@ -72,7 +72,7 @@ pub struct LdapSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub login_groups: Option<String>,
-    /// Search filter for shared roster groups. Members of such a group appear in each other's rosters.
+    /// Search filter for the groups whose members appear in each other's rosters (contact lists).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub shared_groups: Option<String>,
@@ -120,7 +120,7 @@ pub struct OidcSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub login_groups: Vec<String>,
-    /// Shared roster groups, or `*` for all groups. Members of such a group appear in each other's rosters.
+    /// The groups whose members appear in each other's rosters (contact lists). Use `*` to select all groups.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub shared_groups: Vec<String>,

@@ -24,9 +24,9 @@ pub struct DomainSpec {
     /// `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
-    /// Allows login with passwords stored in the cluster. Defaults to true, unless `directory` is set without
-    /// `usersFrom`. In that case it defaults to false, so that users rejected by the directory cannot log in with an
-    /// old password.
+    /// Allows login with passwords stored in the cluster. The default is normally true. If `directory` is set and
+    /// `usersFrom` is not, the default is false, so that users rejected by the directory cannot log in with an old
+    /// password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
     /// Allows anyone to log in without a password or token. Default false.
@@ -35,8 +35,8 @@ pub struct DomainSpec {
     /// Allows clients to log in with a JSON Web Token. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
-    /// An external directory that authenticates users. If it is set, `passwords` applies only to users who are not
-    /// in the directory.
+    /// An external directory that authenticates users. If this field is set, passwords stored in the cluster (see
+    /// `passwords`) work only for users who are not in the directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
     /// The certificate presented to clients of this domain. Default: the certificate from `spec.tls`.
@@ -79,8 +79,8 @@ pub struct TokensSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub jwks_url: Option<String>,
-    /// URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
-    /// NetworkPolicy allows connections to the port in this URL.
+    /// URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
+    /// SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub key_server: Option<String>,
@@ -181,7 +181,7 @@ pub struct TokenKeyRef {
     /// Name of the Secret.
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub name: String,
-    /// Key in the Secret. Its value may have at most 65 536 bytes.
+    /// Key in the Secret. The value stored under this key must not exceed 65 536 bytes.
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: String,
 }
@@ -201,16 +201,16 @@ pub struct RoomServiceSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub owners: Vec<String>,
-    /// Addresses and domains that may use the service in addition to `owners`, at most 100. By default, anyone can
-    /// use the service.
+    /// Up to 100 addresses and domains that may use the service. The addresses in `owners` may also use it. By default,
+    /// anyone can use the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub senders: Vec<String>,
     /// Default settings for new rooms. Existing rooms are not affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defaults: Option<RoomDefaults>,
-    /// Room configuration fields that owners cannot change, such as `persistentroom`. Omit the `muc#roomconfig_`
-    /// prefix.
+    /// Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_` prefix, as in
+    /// `persistentroom`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(min = 1, max = 32)))]
     pub fixed: Vec<String>,

@@ -39,7 +39,8 @@ pub struct ExposedMember {
         regex(pattern = r"^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$")
     )]
     pub host: Option<String>,
-    /// Annotations for this member's Service, at most 16. They are added to `expose.annotations`.
+    /// Annotations for this member's Service, at most 16. The Service also gets the annotations in
+    /// `expose.annotations`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub annotations: BTreeMap<String, String>,

@@ -27,8 +27,8 @@ pub struct JitsiSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = OBJECT))]
     pub fullname: Option<String>,
-    /// Secrets to use instead of the release's Secrets. This corresponds to `existingSecretName` in the Jitsi
-    /// chart.
+    /// Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the Helm release. This
+    /// corresponds to `existingSecretName` in the Jitsi chart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<JitsiSecrets>,
     /// Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`. Default
@@ -36,23 +36,23 @@ pub struct JitsiSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
-    /// Domain for the accounts of Jitsi components. Default `auth.<domain>`.
+    /// Domain for the accounts of Jitsi components. Default `auth.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub auth_domain: Option<String>,
-    /// Domain for guests. Default `guest.<domain>`.
+    /// Domain for guests. Default `guest.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub guest_domain: Option<String>,
-    /// Domain for the recorder and the transcriber. Default `hidden.<domain>`.
+    /// Domain for the recorder and the transcriber. Default `hidden.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub hidden_domain: Option<String>,
-    /// Domain for conference rooms. Default `muc.<domain>`.
+    /// Domain for conference rooms. Default `muc.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub muc_domain: Option<String>,
-    /// Domain of the rooms in which videobridges announce themselves. Default `internal-muc.<domain>`.
+    /// Domain of the rooms in which videobridges announce themselves. Default `internal-muc.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub internal_muc_domain: Option<String>,
@@ -65,8 +65,8 @@ pub struct JitsiSpec {
     /// The directory that checks passwords when `login` is `Directory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// Allows participants to log in without a token even though `login` is `Tokens`. Applies to the participant
-    /// domain, and corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
+    /// Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is `Tokens`. This
+    /// corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_empty_token: bool,
     /// The source of participants and their passwords when `login` is `Passwords`.
@@ -79,8 +79,8 @@ pub struct JitsiSpec {
     /// Conference features and restrictions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub features: Option<JitsiFeaturesSpec>,
-    /// STUN and TURN servers, at most 16. Their Secrets may use the Jitsi chart's key `TURN_CREDENTIALS` instead of
-    /// `secret`. Default: the value of `clients.relays`.
+    /// STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret under the key
+    /// `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default: the value of `clients.relays`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub relays: Vec<RelaySpec>,
@@ -194,7 +194,7 @@ features! {
     polls,
     /// Each conference keeps a list of the files that participants share. Default false.
     file_sharing,
-    /// Enables URLs of the form `/tenant/room`. Default true.
+    /// Enables conference URLs of the form `/<tenant>/<room>`. Default true.
     tenants,
     /// Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default true.
     validate_nicks,
@@ -208,8 +208,8 @@ features! {
     token_affiliation,
     /// Every participant is a moderator. Default false.
     all_moderators,
-    /// Requires a token's `sub` claim to be `*` or the tenant name. If there is no tenant, the claim must be `*` or the
-    /// domain. Default false.
+    /// Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room without a tenant,
+    /// the claim must be `*` or the value of `jitsi.domain`. Default false.
     verify_subject,
 }
 

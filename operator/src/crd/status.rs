@@ -28,14 +28,14 @@ pub struct XmppClusterStatus {
     /// Name of the leader's pod. Absent if there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Number of connected bridges and number of bridges in the spec, such as `2/2`.
+    /// Number of connected bridges out of all bridges in the spec, such as `2/2`.
     pub registered: String,
     /// ID of the cluster. It never changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
-    /// The cluster level, which determines the features and data formats in use. The level is raised when all
-    /// members support the next level. After that, members cannot be downgraded to a release that lacks support for
-    /// it.
+    /// The cluster level, which determines the features and data formats in use. The cluster level is raised when all
+    /// members support the next level. Members cannot be downgraded to a release that does not support the current
+    /// cluster level.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<i32>,
     /// The conditions of the cluster.
@@ -86,9 +86,9 @@ fn not_served() -> serde_json::Value {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PlanStatus {
-    /// Name of the step, or `Wait`.
+    /// Name of the operator's next step, or `Wait` if the operator is waiting.
     pub step: String,
-    /// The reason for the step, or for waiting.
+    /// Why the operator is taking this step, or why it is waiting.
     pub message: String,
 }
 
@@ -145,7 +145,8 @@ pub struct MemberStatus {
     /// Serial number of the member's internal certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer_certificate_serial: Option<String>,
-    /// Address for bridges outside the Kubernetes network, as `host:port`, if the cluster is exposed.
+    /// The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
+    /// cluster is exposed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The reason the member is not ready.
@@ -164,8 +165,8 @@ pub struct BridgeStatus {
     /// `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
     /// (disconnected), or `Pending` (not yet added to the cluster).
     pub state: String,
-    /// The member to which the bridge is connected. For a shared bridge, this is the member with the oldest
-    /// connection.
+    /// The member to which the bridge is connected. For a shared bridge, this is the member that holds the bridge's
+    /// oldest connection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub registered_on: Option<String>,
     /// Number of connections of a shared bridge.
@@ -174,7 +175,7 @@ pub struct BridgeStatus {
     /// Time at which the bridge connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// Generation of the bridge's newest secret in the cluster.
+    /// Generation (version number) of the newest secret that the XMPP cluster has for this bridge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_generation: Option<i64>,
     /// Start time of the current secret rotation. The cluster accepts both the old and the new secret for ten
@@ -192,8 +193,9 @@ pub struct BridgeStatus {
 pub struct DnsStatus {
     /// DNS name of the SRV records inside the Kubernetes cluster.
     pub srv: String,
-    /// Records to add to the DNS zone of the XMPP domain. They are required for bridges that are configured with
-    /// only the domain. Without `spec.expose`, their targets resolve only inside the Kubernetes cluster.
+    /// Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
+    /// domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
+    /// Kubernetes cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zone: Vec<String>,
 }

@@ -10,9 +10,9 @@ use super::XmppClusterSpec;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StorageSpec {
-    /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
-    /// shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
-    /// `chat`. With `expectedUsers`, the volumes of a new cluster hold one year of history by default.
+    /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot shrink.
+    /// The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` if `chat` is set. If
+    /// `expectedUsers` is set, the default for a new cluster is large enough for one year of message history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),

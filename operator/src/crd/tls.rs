@@ -12,7 +12,7 @@ use super::{CaRef, XmppClusterSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(has(self.generated) ? 1 : 0) + (has(self.secretRef) ? 1 : 0) + (has(self.issuerRef) ? 1 : 0) == 1").message("tls must have exactly one of generated, secretRef and issuerRef"))]
 pub struct TlsSpec {
-    /// The operator creates a CA, and issues and renews the certificate.
+    /// If set, the operator creates its own CA and uses it to issue and renew the server certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generated: Option<Generated>,
     /// A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for example from
@@ -24,9 +24,9 @@ pub struct TlsSpec {
     /// for the XMPP domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer_ref: Option<IssuerRef>,
-    /// Requires every bridge to present a client certificate in addition to its secret. The certificate must be
-    /// valid for the bridge's address and issued by one of these CAs. CA changes take effect without a restart. By
-    /// default, no client certificate is required.
+    /// Requires every bridge to present a client certificate in addition to its secret. The certificate must be valid
+    /// for the bridge's address and issued by one of the CAs that this field references. CA changes take effect without
+    /// a restart. By default, no client certificate is required.
     #[serde(default, rename = "bridgeCA", skip_serializing_if = "Option::is_none")]
     pub bridge_ca: Option<CaRef>,
 }

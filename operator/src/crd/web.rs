@@ -12,7 +12,7 @@ use super::{SecretRef, XmppClusterSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.adminsFrom) || has(self.readOnlyFrom)").message("web requires accounts: set adminsFrom, readOnlyFrom or both"))]
 pub struct WebSpec {
-    /// Accounts that can view all pages, change users, rooms and domains, and download backups.
+    /// Administrator accounts. They can view all pages, download backups, and change users, rooms and domains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admins_from: Option<WebAccountsFrom>,
 
