@@ -145,8 +145,7 @@ pub fn compare(
     }
     if targets.is_empty() {
         let message = format!(
-            "{owner} has no SRV record, according to the cluster's name servers: add these \
-             records to the zone of {}: {}",
+            "{owner} has no SRV record, according to the cluster's name servers: create these records in the zone of {}: {}",
             cluster.spec.domain,
             lines.join("; ")
         );

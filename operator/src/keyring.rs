@@ -72,8 +72,8 @@ impl std::fmt::Debug for Secrets {
 pub enum KeyError {
     /// A CA is damaged. Another one would be no help: members would refuse each other.
     #[error(
-        "Secret {0}: does not contain a valid CA (ca.crt, ca.key): restore the Secret; to create a new CA \
-         instead, delete the Secret and restart all pods at the same time"
+        "Secret {0}: does not contain a valid CA (ca.crt, ca.key): restore the Secret. To create a new CA instead, delete the \
+         Secret and restart all pods at the same time"
     )]
     Damaged(String),
     /// A certificate cannot be made.

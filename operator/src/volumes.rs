@@ -77,7 +77,8 @@ impl<'a> Wanted<'a> {
         }
         if quantity(asked) > quantity(has) {
             let message = format!(
-                "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes can lower a request only to a size above the capacity, so set {field}.size to slightly more than {has}"
+                "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes requires a lowered request to stay \
+                 above the capacity, so set {field}.size to slightly more than {has}"
             );
             return Some(("VolumeGrowing", message));
         }

@@ -43,7 +43,7 @@ pub(super) fn applied(cluster: &Cluster, text: String) -> anyhow::Result<String>
     let mut all: Table = toml::from_str(&text)?;
     ensure!(
         all.contains_key("clients") || !asked.contains_key("clients"),
-        "spec.config.clients: client connections are disabled: set spec.clients.enabled, or remove this section"
+        "spec.config.clients: client connections are disabled: set spec.clients.enabled to true, or remove this section"
     );
     for (section, value) in asked {
         merge(&mut all, section, section, value)?;

@@ -87,10 +87,10 @@ fn fault(
             (StoreState::Filling, _) => "no action is required".to_owned(),
             (StoreState::Gap, StoreBackend::Postgresql) => format!("if the database is being restored, wait for the restore to finish. Otherwise, point \
              spec.chat.postgresql to the newest copy of the database, or restore a backup (spec.restoreFrom) \
-             in a new XmppCluster. Only if no copy has the records, accept their permanent loss with \
+             in a new XmppCluster. As a last resort, if no copy has the missing records, accept their permanent loss with \
              `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
             (StoreState::Gap, _) => format!("start the members that are down. If their volumes are lost, restore a backup (spec.restoreFrom) \
-             in a new XmppCluster. Only if there is no backup, accept the permanent loss of the records with \
+             in a new XmppCluster. As a last resort, if there is no backup, accept the permanent loss of the missing records with \
              `kubectl exec -it {pod} -n {namespace} -- xmpp store accept-gap`"),
             (_, StoreBackend::Postgresql) => "check the database server configured in spec.chat.postgresql".to_owned(),
             (StoreState::Full, _) => "raise spec.storage.size".to_owned(),

@@ -65,7 +65,7 @@ impl WantedUsers {
         };
         if data.len() > MOST_USERS {
             let what = format!(
-                "has {} users, but the maximum is {MOST_USERS}: add the others with `xmpp user import`; \
+                "has {} users, but the maximum is {MOST_USERS}: add users beyond this limit with `xmpp user import` instead; \
                  existing users are unchanged",
                 data.len()
             );
@@ -144,9 +144,8 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
     });
     read.ok_or_else(|| {
         format!(
-            "Secret {name}: cannot be read: delete the Secret so that the operator recreates it; \
-             users that the operator created earlier will then no longer be removed \
-             automatically"
+            "Secret {name}: cannot be read: delete the Secret so that the operator recreates it. After that, users that the \
+             operator created earlier are no longer removed automatically"
         )
     })
 }

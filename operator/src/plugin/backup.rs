@@ -76,7 +76,7 @@ impl BackupCommand {
                 download(remote, &arguments, input, &file).await
             }
             Self::Set(_) => Err(Failure::usage(
-                "spec.backup sets the backup schedule, and spec.backup.keep sets how many backups are kept",
+                "the backup schedule is set in spec.backup, and the number of backups to keep in spec.backup.keep",
                 format!(
                     "kubectl --namespace {} edit xmppcluster {}",
                     kubectl.namespace,

@@ -122,8 +122,7 @@ fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
     };
     Some(Conflict {
         message: format!(
-            "{kind} {}: {by} keeps changing {field}, which the operator sets: configure the other program to \
-             ignore this object",
+            "{kind} {}: {by} keeps changing {field}, which the operator sets: configure that program to ignore this object",
             found.name()
         ),
         operator: None,

@@ -289,7 +289,7 @@ impl Change {
             let is_from_file = before.anonymous_from_file || !before.replicated;
             if keeps_tokens && before.tokens.is_some() && is_from_file && !stays_with_file {
                 let message = format!(
-                    "this change would override the token settings for {} in the configuration files",
+                    "this change would override the token settings for {} that come from the configuration files",
                     before.name
                 );
                 return Err(Failure::refused(

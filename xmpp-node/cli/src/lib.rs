@@ -281,7 +281,7 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
                 Err(error) if error.kind() != ErrorKind::BrokenPipe => finish(
                     Err(Failure::refused(
                         format!("the output cannot be written: {error}"),
-                        "free up space at the destination of standard output; the command itself has completed",
+                        "free up space where standard output is redirected. The command has completed, and only writing its output failed",
                     )),
                     output,
                 ),

@@ -26,7 +26,8 @@ pub(super) async fn recover(
         return Err(Failure::refused(
             format!("{} has newer data than {}", better.name, survivors.name),
             format!(
-                "run the command on {}; or run `xmpp rescue <file>` there, and add --discard to recover from {} anyway",
+                "run the command on {} instead. Alternatively, run `xmpp rescue <file>` on that member, then add --discard to \
+                 recover from {} anyway",
                 better.name, survivors.name
             ),
         ));

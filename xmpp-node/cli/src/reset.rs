@@ -39,7 +39,8 @@ impl ResetCommand {
                 format!(
                     "{shown} may have the last complete copy of the store (message history, keys and files)"
                 ),
-                "use `xmpp cluster remove`, which checks for other copies first; or add --force once `xmpp store show` reports \"complete\" for the other members",
+                "use `xmpp cluster remove`, which checks for other copies first. Alternatively, add --force after `xmpp store show` \
+                 reports \"complete\" for the other members",
             ));
         }
         if others > 0 && !self.force {

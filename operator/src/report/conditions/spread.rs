@@ -35,8 +35,8 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
         Some((machine, pods)) => {
             let message = format!(
                 "{} run on {machine}, so the cluster loses quorum if that Node fails: free up capacity on \
-                 another Node, then delete one of these pods, or annotate the pod with {REPLACE}=volume if \
-                 its volume cannot move",
+                 another Node, then delete one of these pods. If the pod's volume cannot move to another Node, annotate the pod \
+                 with {REPLACE}=volume instead",
                 pods.join(", ")
             );
             conditions.set(KIND, Some(false), "SharedMachine", &message);

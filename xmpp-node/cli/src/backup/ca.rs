@@ -76,7 +76,7 @@ pub(super) async fn extract(
     else {
         return Err(Failure::refused(
             format!("{place}: this backup has no domain CA"),
-            "use a backup from a cluster that generated its own CA and ran release 0.4.0 or later",
+            "use a backup that was created by release 0.4.0 or later, from a cluster that generated its own CA",
         ));
     };
     let [certificate, key] = [DOMAIN_CA.certificate, DOMAIN_CA.key].map(|name| folder.join(name));

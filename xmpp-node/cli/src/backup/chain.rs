@@ -151,7 +151,7 @@ pub(super) fn ancestors(
         };
         // Anybody who can write the file can put anything into the label.
         if Dated::read(&wanted.name).is_none() || found.iter().any(|it| it.name == wanted.name) {
-            break invalid("the metadata of the next backup is damaged");
+            break invalid("the metadata of the next backup in the chain is damaged");
         }
         match Member::read(location, &wanted.name, meter) {
             Ok(member)
@@ -163,7 +163,7 @@ pub(super) fn ancestors(
             {
                 found.push(member)
             }
-            Ok(_) => break invalid("the next backup is based on a different file than this one"),
+            Ok(_) => break invalid("the next backup in the chain is based on a different file than this one"),
             Err(broken) => break Some(broken),
         }
     };

@@ -43,7 +43,8 @@ pub(super) fn choose<'a>(
                 newest.len(),
                 dated::listed(&newest)
             ),
-            fix: "name one backup, or pass --cluster with the ID at the end of its file name; `xmpp backup show` describes a backup"
+            fix: "specify one backup, or pass --cluster with the cluster ID from the end of a backup's file name. To inspect a \
+            backup, run `xmpp backup show`"
                 .to_owned(),
         });
     }
@@ -55,7 +56,7 @@ pub(super) fn choose<'a>(
                 dated::listed(&future)
             ),
             fix: format!(
-                "name one backup, or correct this machine's clock if {} UTC is wrong",
+                "specify one backup, or correct this machine's clock if the current time is not {} UTC",
                 now.shown()
             ),
         });

@@ -242,7 +242,7 @@ fn check(
         return match member.head.chained {
             Some(_) => member.check(location, meter),
             None => Err(Fault::Closed(
-                "this backup has no checksums: add --identity or --passphrase-file",
+                "this backup has no checksums: add --identity or --passphrase-file to verify it by decrypting it",
             )
             .into()),
         };

@@ -263,7 +263,7 @@ async fn into_bucket<'a>(
 fn no_name() -> Failure {
     Failure::refused(
         format!(
-            "the backup was not stored, because {NAMES} consecutive names ending in {} were taken",
+            "the backup was not stored, because all {NAMES} file names that were tried (ending in {}) already exist",
             dated::AFTER
         ),
         "run fewer backups into this directory or bucket at the same time",

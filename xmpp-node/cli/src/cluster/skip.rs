@@ -75,7 +75,7 @@ impl SkipArguments {
                     let text = format!("step {} is skipped, but the node is not ready", fault.id);
                     return Err(Failure::refused(
                         text,
-                        "run `xmpp status` on each member: a member may still be starting, or be halted at a later step",
+                        "run `xmpp status` on each member: a member may still be starting, or may have halted at a later step",
                     ));
                 }
                 sleep(POLL).await;
@@ -116,7 +116,7 @@ impl SkipArguments {
             )),
             Verdict::NoMajority if !self.force => Err(Failure::refused(
                 "cannot check whether other members have applied the step, because no majority is reachable",
-                "start the other members; if they are lost, add --force and then run `xmpp cluster recover`",
+                "start the other members. If they are lost, repeat this command with --force, then run `xmpp cluster recover`",
             )),
             Verdict::Safe | Verdict::NoMajority => Ok(halt),
         }

@@ -86,8 +86,8 @@ impl TokenOptions {
         });
         if had_secret && self.algorithm.is_none() && !matches!(keys, TokenKeys::Key(_)) {
             return Err(Failure::Usage(
-                "the domain accepts only tokens that are signed with a shared-secret algorithm: add --algorithm NAME to set \
-                 the algorithm of the new keys, or --algorithm '' to accept any algorithm that matches them".to_owned(),
+                "the domain is restricted to a shared-secret algorithm, which does not work with the new keys: add --algorithm NAME \
+                 to set the algorithm of the new keys, or --algorithm '' to accept any algorithm that matches the keys".to_owned(),
             ));
         }
         let list = |named: &Vec<String>, kept: Option<&Vec<String>>| {

@@ -221,7 +221,7 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
     let fix = match error {
         EnrolmentError::Refused(error) => return Failure::Client(ClientError::Refused(error)),
         EnrolmentError::Unreachable(_) => format!(
-            "the inviting member must be running, and its TCP port {} must be open to this host; to join through another \
+            "the inviting member must be running, and its TCP port {} must be open to this host. To join through another \
              member, run `xmpp invite` on that member",
             address.port()
         ),
@@ -233,8 +233,11 @@ fn not_enrolled(invitation: &Invitation, error: EnrolmentError) -> Failure {
             "port {} is not a peer port; use the address exactly as `xmpp invite` printed it",
             address.port()
         ),
-        EnrolmentError::OtherCluster => "create a new invitation with `xmpp invite` on any member. Possible causes: the invitation was copied incorrectly, the port is not a peer port, or the inviting node was reinstalled. The host was not trusted, so the invitation's secret was not sent".to_owned(),
-        EnrolmentError::Handshake(_) => "check this host's clock, and that the address points to the member and not to a proxy that terminates TLS".to_owned(),
+        EnrolmentError::OtherCluster => "create a new invitation with `xmpp invite` on any member. Possible causes: the invitation \
+        was copied incorrectly, the port is not a peer port, or the inviting node was reinstalled. The remote host could not be \
+        verified, so the invitation's secret was not sent".to_owned(),
+        EnrolmentError::Handshake(_) => "check this host's clock. Also check that the address points to the member, not to a proxy \
+        that terminates TLS".to_owned(),
         EnrolmentError::Malformed => "use the same release on all hosts".to_owned(),
     };
     Failure::refused(format!("cannot join through {address}: {error}"), fix)

@@ -186,7 +186,7 @@ impl Template {
                 seen.push(name);
             }
             if seen.len() > MAX_NAMES {
-                return usage(format!("more than {MAX_NAMES} names"));
+                return usage(format!("a certificate cannot have more than {MAX_NAMES} names"));
             }
         }
         Ok(Self {

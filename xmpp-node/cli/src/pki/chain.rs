@@ -167,7 +167,7 @@ impl Findings {
             if issuers.iter().all(|placed| placed.der != leaf.der) {
                 self.fault(
                     format!("{} is self-signed and not in the bundle", leaf.title()),
-                    "request a certificate from a CA; for testing, use the certificate as its own bundle",
+                    "request a certificate from a CA; for testing, pass the certificate file as the bundle too",
                 );
             }
         }

@@ -188,7 +188,8 @@ impl Dir {
             let path = self.path(name);
             if !force && std::fs::symlink_metadata(&path).is_ok() {
                 return Err(Failure::Usage(format!(
-                    "{} exists: choose another name, or replace the file with --force, which makes certificates for the old key unusable",
+                    "{} exists: choose another name, or replace the file with --force. Replacing a key makes the certificates that \
+                     were issued for it unusable",
                     path.display()
                 )));
             }

@@ -119,7 +119,8 @@ fn incomplete(chosen: &Chosen, broken: &Broken) -> Failure {
             chosen.place,
             broken.problem()
         ),
-        "put an intact copy of that file in its place, or restore another backup; `xmpp backup verify <directory>` shows which are complete",
+        "replace the earlier backup with an intact copy, or restore another backup. To see which backups are complete, run `xmpp \
+         backup verify <directory>`",
     )
 }
 

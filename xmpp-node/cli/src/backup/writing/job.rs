@@ -107,7 +107,7 @@ impl<'a> Job<'a> {
             .flat_map(|it| &it.names);
         match needed.find(|it| !names.contains(it)) {
             Some(gone) => Err(Failure::refused(
-                format!("the new backup needs {gone}, which was deleted in the meantime"),
+                format!("the new backup needs {gone}, which was deleted while this command was running"),
                 "run the command again",
             )),
             None => Ok(dated::name(names, &written.contents, parent)),
@@ -175,7 +175,7 @@ impl Stored {
         if !others.later.is_empty() {
             self.shown.warnings.push(Warning {
                 problem: format!(
-                    "--keep ignores these backups, because they have a later date than the new one: {}",
+                    "--keep ignores these backups, because they have a later date than the new backup: {}",
                     dated::listed(&others.later)
                 ),
                 fix: "check the node's clock; if it is correct, delete the backups with the wrong dates"

@@ -126,10 +126,11 @@ impl Folder<'_> {
         }
         let fix = match own.len() {
             _ if own.iter().any(|it| it.parent.is_some()) => {
-                "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes): the volume must hold at least two chains".to_owned()
+                "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes): the volume must have space for at least \
+                 two chains (a chain is a full backup and its incremental backups)".to_owned()
             }
             0 | 1 => {
-                "enlarge the volume, or free up space: the volume must hold two backups".to_owned()
+                "enlarge the volume, or free up space: the volume must have space for two backups".to_owned()
             }
             fitting => format!(
                 "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes) to {fitting} or less"
