@@ -42,8 +42,8 @@ pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, 
                 // An unreadable configuration is reported as such, not as a missing one.
                 NodeFile::open(&home)?;
                 Err(Failure::Usage(format!(
-                    "no node is configured in {}. Create one with `xmpp init <domain>` or `xmpp join`, or manually with `xmpp \
-                     domain <domain>`. To use another directory, pass --node. To list all commands, run `xmpp --help`",
+                    "no node is configured in {}. Create one with `xmpp init <domain>` or `xmpp join`, or manually with \
+                     `xmpp domain <domain>`. To use another directory, pass --node. To list all commands, run `xmpp --help`",
                     home.dir().display()
                 )))
             }

@@ -119,8 +119,8 @@ fn incomplete(chosen: &Chosen, broken: &Broken) -> Failure {
             chosen.place,
             broken.problem()
         ),
-        "replace the earlier backup with an intact copy, or restore another backup. To see which backups are complete, run `xmpp \
-         backup verify <directory>`",
+        "replace the earlier backup with an intact copy, or restore another backup. To see which backups are complete, run \
+         `xmpp backup verify <directory>`",
     )
 }
 
