@@ -197,7 +197,8 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
         "new volumes will use the new class after any pending update (condition UpdateAvailable) or change \
          of spec.replicas has finished".to_owned()
     } else if cluster.spec.replicas == 1 {
-        "the only member of a cluster cannot be replaced, so set spec.replicas to 3 first".to_owned()
+        "the only member of a cluster cannot be replaced, so set spec.replicas to 3 first"
+            .to_owned()
     } else {
         format!(
             "to replace the volumes one at a time, run `kubectl annotate pod {pods} -n {} \

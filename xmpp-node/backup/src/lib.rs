@@ -52,7 +52,9 @@ pub enum Fault {
     #[error("the file is not a backup")]
     NotOne,
     /// It begins as a text in UTF-16 does.
-    #[error("the file is not a valid backup: it was saved as text instead of binary data, which corrupted it")]
+    #[error(
+        "the file is not a valid backup: it was saved as text instead of binary data, which corrupted it"
+    )]
     Text,
     /// The version is higher than [`VERSION`].
     #[error("the backup was written by a newer release: use that release to read it")]

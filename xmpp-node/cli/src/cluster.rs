@@ -79,7 +79,7 @@ pub(super) enum ClusterCommand {
     Skip(skip::SkipArguments),
     /// Remove a node from the cluster.
     Remove {
-        /// Name of the node [default: this node].
+        /// Name of the node [default: this node, after a confirmation in a terminal].
         name: Option<String>,
     },
     /// Show or raise the cluster's feature level, and show the release of each member.
@@ -161,6 +161,10 @@ impl ClusterCommand {
                     Some(name) => (false, name),
                     None => (true, client.status().await?.name),
                 };
+                if itself && crate::confirm::is_interactive() {
+                    let warning = format!("This node, {name}, will leave the cluster");
+                    crate::prompt::confirmed(&warning, &name, "the node's name")?;
+                }
                 let text = format!("removed {name} from the cluster");
                 let member = Member::Name(name);
                 let answer = done(client, output, &Request::RemoveMember { member }, &text).await?;

@@ -89,6 +89,12 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
         (command, end) = (next, place);
     }
 
+    if path == "xmpp import" && line.iter().any(|it| it == "--dry-run" || it == "--force") {
+        return Err(Failure::Misuse {
+            message: "`xmpp import` converts only lists of Call Bridges".to_owned(),
+            fix: IMPORTS.to_owned(),
+        });
+    }
     let wants_help = line
         .iter()
         .take_while(|it| *it != "--")
@@ -159,7 +165,13 @@ fn meant<'a>(command: &'a Command, word: &str) -> Option<&'a Command> {
 fn similar<'a>(command: &'a Command, word: &str) -> Option<&'a str> {
     let word = word.to_lowercase();
     let mut names = command.get_subcommands().map(Command::get_name);
-    names.find(|name| !word.contains('.') && (word == *name || is_typo(&word, name)))
+    let is_near = |it: &str| !word.contains('.') && (word == it || is_typo(&word, it));
+    // Too many real names resemble a short synonym.
+    let is_near_synonym = |words: &str| words.split(' ').any(|it| it.len() > 4 && is_near(it));
+    names.find(|name| is_near(name)).or_else(|| {
+        let (verb, _) = VERBS.iter().find(|(_, words)| is_near_synonym(words))?;
+        command.find_subcommand(verb).map(Command::get_name)
+    })
 }
 
 fn standard_verb(word: &str) -> Option<&'static str> {
@@ -216,6 +228,11 @@ const HINTS: &[(&str, &str, &str)] = &[
         "use `xmpp data export` for XEP-0227 files, or `xmpp backup` for a complete backup",
     ),
     ("xmpp", "migrate", IMPORTS),
+    (
+        "xmpp domain",
+        "all new rename enable disable hlep",
+        "run `xmpp domain --help`",
+    ),
     ("xmpp", "adduser useradd", "use `xmpp user add`"),
     ("xmpp", "deluser userdel", "use `xmpp user remove`"),
     (
@@ -350,6 +367,10 @@ mod tests {
             ("domain ste", "domain set"),
             ("domain addd", "domain add"),
             ("domain rmoev", "domain remove"),
+            ("domain delte", "domain remove"),
+            ("domain creat", "domain add"),
+            ("domain rename", "domain --help"),
+            ("import folder --dry-run", "data import"),
             ("backup shwo", "backup show"),
             ("abuse ls", "abuse top"),
             ("cluster members", "cluster status"),

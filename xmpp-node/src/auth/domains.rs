@@ -20,8 +20,7 @@ use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
 
-use crate::auth::directory::MaxUsers;
-use crate::auth::directory::Directory;
+use crate::auth::directory::{Directory, MaxUsers};
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
 pub(crate) use crate::replication::applied_state::address;

@@ -163,7 +163,11 @@ pub(super) fn ancestors(
             {
                 found.push(member)
             }
-            Ok(_) => break invalid("the next backup in the chain is based on a different file than this one"),
+            Ok(_) => {
+                break invalid(
+                    "the next backup in the chain is based on a different file than this one",
+                );
+            }
             Err(broken) => break Some(broken),
         }
     };

@@ -186,7 +186,9 @@ impl Template {
                 seen.push(name);
             }
             if seen.len() > MAX_NAMES {
-                return usage(format!("a certificate cannot have more than {MAX_NAMES} names"));
+                return usage(format!(
+                    "a certificate cannot have more than {MAX_NAMES} names"
+                ));
             }
         }
         Ok(Self {

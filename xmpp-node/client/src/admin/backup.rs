@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, innermost};
 
 /// The longest wait for the next piece, and for an answer.
-const PATIENCE: Duration = Duration::from_secs(75);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// The body of a request, from pieces that are sent meanwhile.
 struct Outgoing(mpsc::Receiver<Bytes>);
@@ -48,7 +48,7 @@ impl AdminClient {
     ) -> Result<(), E> {
         let read = async |mut body: Incoming| {
             loop {
-                let next = timeout(PATIENCE, body.frame()).await;
+                let next = timeout(TRANSFER_TIMEOUT, body.frame()).await;
                 let next =
                     next.map_err(|_| self.unreachable(&"timed out waiting for a response"))?;
                 let Some(frame) = next else { return Ok(()) };
@@ -76,7 +76,7 @@ impl AdminClient {
         id: Option<&str>,
     ) -> Result<(), ClientError> {
         let read = async |body: Incoming| {
-            let read = timeout(PATIENCE, body.collect()).await;
+            let read = timeout(TRANSFER_TIMEOUT, body.collect()).await;
             let read = read.map_err(|_| self.unreachable(&"timed out waiting for a response"))?;
             read.map(drop)
                 .map_err(|error| self.failed(innermost(&error)))

@@ -50,7 +50,9 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         Cause::UntrustedProxy => {
             "if the rejected connections come from one of your proxies, add its address to clients.trusted_proxies"
         }
-        Cause::Origin => "if you trust the web page that opened the connections, add its origin to clients.websocket_origins",
+        Cause::Origin => {
+            "if you trust the web page that opened the connections, add its origin to clients.websocket_origins"
+        }
         Cause::Upgrade => {
             "configure the proxy to use HTTP/1.1, preserve the path /xmpp-websocket, and forward the headers \
              Upgrade, Connection and Sec-WebSocket-*"

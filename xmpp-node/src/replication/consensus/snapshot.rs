@@ -239,8 +239,12 @@ impl SnapshotStore {
     ) -> io::Result<(SnapshotMeta, SnapshotData)> {
         let mut encoded = Vec::with_capacity(256);
         encode_value(&meta.form(), &mut encoded);
-        let meta_len = u32::try_from(encoded.len())
-            .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "the member list is too large for a snapshot"))?;
+        let meta_len = u32::try_from(encoded.len()).map_err(|_| {
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "the member list is too large for a snapshot",
+            )
+        })?;
 
         // A save that panicked left at most a file that the next one overwrites.
         let _one = self.saving.lock().unwrap_or_else(PoisonError::into_inner);

@@ -107,7 +107,9 @@ impl<'a> Job<'a> {
             .flat_map(|it| &it.names);
         match needed.find(|it| !names.contains(it)) {
             Some(gone) => Err(Failure::refused(
-                format!("the new backup needs {gone}, which was deleted while this command was running"),
+                format!(
+                    "the new backup needs {gone}, which was deleted while this command was running"
+                ),
                 "run the command again",
             )),
             None => Ok(dated::name(names, &written.contents, parent)),

@@ -97,10 +97,12 @@ impl Node {
             };
             // `ann` is far more often a forgotten domain than the name of a host.
             if !is_listed && !address.contains(['@', '.']) {
-                return Err(invalid("has no `@`, so it would match an entire domain").with_fix(format!(
-                    "to specify a user, write {address}@{}",
-                    router.domain()
-                )));
+                return Err(
+                    invalid("has no `@`, so it would match an entire domain").with_fix(format!(
+                        "to specify a user, write {address}@{}",
+                        router.domain()
+                    )),
+                );
             }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
                 return Err(invalid("is an owner of all rooms")

@@ -355,7 +355,9 @@ fn a_deferred_page_holds_no_text_and_keeps_its_count_without_its_rows() {
     chat.take("ann");
     let copies = |chat: &Chat| {
         let state = snapshot(&chat.0.harness.router);
-        String::from_utf8_lossy(&state).matches("unguessable").count()
+        String::from_utf8_lossy(&state)
+            .matches("unguessable")
+            .count()
     };
     let before = copies(&chat);
     chat.ask("ann", "set", ANN, &format!("<query xmlns='{MAM}'/>"));
