@@ -182,8 +182,7 @@ impl Node {
         }
         match rescue::keep(&self.settings.dir, self.consensus.local.id) {
             Err(error) if differs => anyhow::bail!(
-                "this node was removed from the cluster, but its queued stanzas could not be saved: {error}. The node keeps \
-                 its data because it may hold the only copy of these stanzas; fix the error and restart the node"
+                "this node was removed from the cluster, but its queued stanzas could not be saved: {error}. It keeps its data, which may hold the only copy; fix the error and restart the node"
             ),
             Err(error) => warn!(%error, "cannot save the stanzas queued on this node"),
             Ok(_) => {}
