@@ -83,8 +83,8 @@ spec:
                 properties:
                   fullEveryDays:
                     description: |-
-                      With `incremental`, the number of days between two full backups. Erased data stays in the backups for up to
-                      this many days longer than with full backups alone. Default 7.
+                      Number of days between full backups when `incremental` is true. Incremental backups can extend the time that
+                      erased data remains in backups by up to this number of days. Default 7.
                     format: int32
                     maximum: 365
                     minimum: 1
@@ -92,14 +92,15 @@ spec:
                     type: integer
                   incremental:
                     description: |-
-                      Writes only what has changed since the previous backup. A restore then needs all files back to the last full
-                      backup. Recommended with `chat`. Default false.
+                      Enables incremental backups, which contain only the changes since the previous backup. Restoring one requires
+                      the preceding full backup and all incremental backups in between. Recommended if `spec.chat` is set. Default
+                      false.
                     nullable: true
                     type: boolean
                   keep:
                     description: |-
-                      Number of backups to keep. Older backups of the same cluster are deleted, unless a kept incremental backup
-                      needs them. Default 14.
+                      Number of backups to keep. Older backups of the same cluster are deleted, unless a retained incremental backup
+                      depends on them. Default 14.
                     format: int32
                     maximum: 1000
                     minimum: 1
@@ -112,8 +113,8 @@ spec:
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. Its value must have 1 to 1024
-                          bytes. Default `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -202,9 +203,10 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
-                          `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
-                          service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
+                          required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
+                          service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                          `AWS_SESSION_TOKEN`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -227,8 +229,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
-                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
+                          Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
+                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
@@ -355,8 +357,9 @@ spec:
                           type: integer
                       type: object
                     name:
-                      description: 'Name of the bridge, which is the first label of
-                        its address: at most 40 characters of `a-z`, `0-9` and `-`.'
+                      description: |-
+                        Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40 characters and may
+                        contain only `a-z`, `0-9` and `-`.
                       maxLength: 40
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
@@ -368,8 +371,8 @@ spec:
                       nullable: true
                       properties:
                         key:
-                          description: Key in the Secret. Its value must have 1 to
-                            1024 bytes. Default `secret`.
+                          description: Key in the Secret. The value stored under this
+                            key must be 1 to 1024 bytes long. Default `secret`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -399,10 +402,10 @@ spec:
                 x-kubernetes-list-type: map
               chat:
                 description: |-
-                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. `{}`
-                  enables all of them. Setting this field also enables client connections, chat rooms and the HTTPS port with an
-                  Ingress, and sets the volume size to `10Gi`. Other fields can override these defaults. Removing the field
-                  disables the services but keeps the stored data.
+                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. Set
+                  `chat: {}` to enable all of them. `chat` also enables client connections, chat rooms and the HTTPS port with an
+                  Ingress, and sets the volume size to `10Gi`, unless you configure these in their own fields. Removing `chat`
+                  disables the chat services but keeps the stored data.
                 nullable: true
                 properties:
                   archive:
@@ -411,8 +414,9 @@ spec:
                     nullable: true
                     type: boolean
                   archiveDailySize:
-                    description: Maximum amount of data that one user may store per
-                      day when the archive is enabled. Default `100Mi`.
+                    description: |-
+                      Daily quota per user for archived messages and other stored data. Applies when `archive` is true. Default
+                      `100Mi`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -438,13 +442,14 @@ spec:
                     type: boolean
                   postgresql:
                     description: |-
-                      Uses PostgreSQL for the store. Adding, changing or removing this field migrates the data while the cluster
-                      is running. Default: SQLite on each member's volume.
+                      Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove this field, the data
+                      is migrated while the cluster keeps running. Default: SQLite on each member's volume.
                     nullable: true
                     properties:
                       ca:
-                        description: The CA used to verify the database server's certificate.
-                          With CloudNativePG, use its Secret `<cluster>-ca`.
+                        description: |-
+                          The CA used to verify the database server's certificate. With CloudNativePG, use the Secret
+                          `<database cluster>-ca`.
                         nullable: true
                         properties:
                           configMapRef:
@@ -503,8 +508,8 @@ spec:
                         type: string
                       secretName:
                         description: |-
-                          Name of a Secret that contains the connection URL. With CloudNativePG, use its Secret `<cluster>-app`. The
-                          operator never changes the Secret.
+                          Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret `<database cluster>-app`.
+                          The operator never changes the Secret.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -543,7 +548,7 @@ spec:
                         type: boolean
                       fileSize:
                         description: Maximum file size, such as `5Mi`. Default `10Mi`,
-                          or `1Gi` with `s3`.
+                          or `1Gi` if `s3` is set.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -617,9 +622,10 @@ spec:
                               rule: has(self.secretRef) != has(self.configMapRef)
                           credentialsRef:
                             description: |-
-                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
-                              `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
-                              service account in `podTemplate.spec.serviceAccountName`.
+                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
+                              required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
+                              service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                              `AWS_SESSION_TOKEN`.
                             properties:
                               name:
                                 description: Name of the Secret.
@@ -642,8 +648,8 @@ spec:
                             additionalProperties:
                               type: string
                             description: |-
-                              Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
-                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
+                              Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
+                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                             maxProperties: 16
                             type: object
                           prefix:
@@ -706,7 +712,8 @@ spec:
                         type: boolean
                       users:
                         description: Maximum number of anonymous clients that each
-                          member admits. Default 1000, or 10000 with `spec.jitsi`.
+                          member admits. Default 1000, or 10000 if `spec.jitsi` is
+                          set.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -717,9 +724,9 @@ spec:
                     type: object
                   clientCA:
                     description: |-
-                      CAs for login with a client certificate instead of a password. The certificate must contain the user's
-                      address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes take effect without a restart. By
-                      default, certificate login is disabled.
+                      The CAs that are trusted when users log in with a client certificate instead of a password. The client
+                      certificate must contain the user's address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes
+                      take effect without a restart. By default, certificate login is disabled.
                     nullable: true
                     properties:
                       configMapRef:
@@ -771,8 +778,8 @@ spec:
                   detachTimeoutSeconds:
                     description: |-
                       Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
-                      Default: `limits.detachTimeoutSeconds`. If neither field is set, a session can be resumed for 600 seconds
-                      after a member failure.
+                      Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
+                      `limits.detachTimeoutSeconds`, the timeout after a member failure is 600 seconds.
                     format: int64
                     maximum: 86400
                     minimum: 5
@@ -914,8 +921,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. Its value may have at
-                              most 65 536 bytes.
+                            description: Key in the Secret. The value stored under
+                              this key must not exceed 65 536 bytes.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[-._a-zA-Z0-9]+$
@@ -950,8 +957,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. Its value may have at
-                              most 65 536 bytes.
+                            description: Key in the Secret. The value stored under
+                              this key must not exceed 65 536 bytes.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[-._a-zA-Z0-9]+$
@@ -968,8 +975,8 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
-                          NetworkPolicy allows connections to the port in this URL.
+                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
+                          SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -1027,8 +1034,8 @@ spec:
                     properties:
                       appProtocol:
                         description: |-
-                          The `appProtocol` value of this port in the Service `<cluster>-websocket`. Proxies use it to select the backend
-                          protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` with `plainHttp`.
+                          The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies use it to select the
+                          backend protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` if `plainHttp` is true.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -1040,7 +1047,7 @@ spec:
                         type: boolean
                       httpRoute:
                         description: Creates a Gateway API HTTPRoute and a BackendTLSPolicy
-                          for this port.
+                          for the WebSocket and BOSH port.
                         nullable: true
                         properties:
                           host:
@@ -1085,7 +1092,8 @@ spec:
                         - parentRefs
                         type: object
                       ingress:
-                        description: Creates an Ingress for this port.
+                        description: Creates an Ingress for the WebSocket and BOSH
+                          port.
                         nullable: true
                         properties:
                           annotations:
@@ -1131,9 +1139,9 @@ spec:
                         type: array
                       plainHttp:
                         description: |-
-                          Serves plain HTTP on this port, for proxies that terminate TLS and cannot re-encrypt traffic. WebSocket
-                          connections are then accepted only from trusted proxies, and passwords cross the pod network unencrypted.
-                          Default false.
+                          Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your proxy terminates TLS
+                          and cannot re-encrypt traffic. WebSocket connections are then accepted only from trusted proxies, and passwords
+                          cross the pod network unencrypted. Default false.
                         type: boolean
                       port:
                         description: The HTTPS port on which members listen. Default
@@ -1158,14 +1166,15 @@ spec:
                 type: object
               config:
                 description: |-
-                  Additional member settings, using the sections and keys of the node configuration file, such as `limits:
-                  {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys that the
-                  operator manages, such as ports and certificates, are rejected.
+                  Additional settings for the members' configuration file (`node.toml`), using the same sections and keys.
+                  Example: `limits: {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys
+                  that the operator manages, such as ports and certificates, are rejected.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               domain:
-                description: The XMPP domain, a DNS name in lower case and ASCII form.
-                  The address of a bridge is `<bridge>.<domain>`. Immutable.
+                description: |-
+                  The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed later. Each bridge has the
+                  address `<bridge>.<domain>`.
                 maxLength: 200
                 minLength: 1
                 pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
@@ -1192,8 +1201,8 @@ spec:
                       type: boolean
                     directory:
                       description: |-
-                        An external directory that authenticates users. If it is set, `passwords` applies only to users who are not
-                        in the directory.
+                        An external directory that authenticates users. If this field is set, passwords stored in the cluster (see
+                        `passwords`) work only for users who are not in the directory.
                       nullable: true
                       properties:
                         caRef:
@@ -1202,8 +1211,8 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: Key in the Secret. Its value may have at
-                                most 65 536 bytes.
+                              description: Key in the Secret. The value stored under
+                                this key must not exceed 65 536 bytes.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[-._a-zA-Z0-9]+$
@@ -1228,8 +1237,8 @@ spec:
                                 sent with each request.
                               properties:
                                 key:
-                                  description: Key in the Secret. Its value may have
-                                    at most 65 536 bytes.
+                                  description: Key in the Secret. The value stored
+                                    under this key must not exceed 65 536 bytes.
                                   maxLength: 253
                                   minLength: 1
                                   pattern: ^[-._a-zA-Z0-9]+$
@@ -1281,8 +1290,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: Key in the Secret. Its value may have
-                                    at most 65 536 bytes.
+                                  description: Key in the Secret. The value stored
+                                    under this key must not exceed 65 536 bytes.
                                   maxLength: 253
                                   minLength: 1
                                   pattern: ^[-._a-zA-Z0-9]+$
@@ -1313,8 +1322,8 @@ spec:
                               type: string
                             idAttribute:
                               description: |-
-                                An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
-                                same user name from logging in to the account.
+                                An LDAP attribute, such as `entryUUID`, that uniquely identifies a person. If a user name is later reassigned to
+                                someone else, this attribute prevents the new person from logging in to the existing account.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
@@ -1327,8 +1336,8 @@ spec:
                               nullable: true
                               type: string
                             sharedGroups:
-                              description: Search filter for shared roster groups.
-                                Members of such a group appear in each other's rosters.
+                              description: Search filter for the groups whose members
+                                appear in each other's rosters (contact lists).
                               maxLength: 2048
                               minLength: 1
                               nullable: true
@@ -1352,8 +1361,8 @@ spec:
                               type: string
                             urls:
                               description: |-
-                                URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
-                                STARTTLS.
+                                URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
+                                `ldap://HOST[:PORT]` for STARTTLS.
                               items:
                                 maxLength: 300
                                 pattern: ^ldaps?://[^/@ ]+/?$
@@ -1415,8 +1424,9 @@ spec:
                               nullable: true
                               type: string
                             sharedGroups:
-                              description: Shared roster groups, or `*` for all groups.
-                                Members of such a group appear in each other's rosters.
+                              description: The groups whose members appear in each
+                                other's rosters (contact lists). Use `*` to select
+                                all groups.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -1443,9 +1453,9 @@ spec:
                       type: string
                     passwords:
                       description: |-
-                        Allows login with passwords stored in the cluster. Defaults to true, unless `directory` is set without
-                        `usersFrom`. In that case it defaults to false, so that users rejected by the directory cannot log in with an
-                        old password.
+                        Allows login with passwords stored in the cluster. The default is normally true. If `directory` is set and
+                        `usersFrom` is not, the default is false, so that users rejected by the directory cannot log in with an old
+                        password.
                       nullable: true
                       type: boolean
                     resources:
@@ -1533,8 +1543,8 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: Key in the Secret. Its value may have at
-                                most 65 536 bytes.
+                              description: Key in the Secret. The value stored under
+                                this key must not exceed 65 536 bytes.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[-._a-zA-Z0-9]+$
@@ -1569,8 +1579,8 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: Key in the Secret. Its value may have at
-                                most 65 536 bytes.
+                              description: Key in the Secret. The value stored under
+                                this key must not exceed 65 536 bytes.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[-._a-zA-Z0-9]+$
@@ -1587,8 +1597,8 @@ spec:
                           type: object
                         keyServer:
                           description: |-
-                            URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
-                            NetworkPolicy allows connections to the port in this URL.
+                            URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
+                            SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -1654,8 +1664,8 @@ spec:
                 x-kubernetes-list-type: map
               drainSeconds:
                 description: |-
-                  Seconds to wait between removing a pod from the Services and stopping it, at most 600. Set this to the cache
-                  TTL of the Kubernetes DNS server. Default 30, which matches most clusters.
+                  Seconds to wait between removing a pod from the Services and stopping the pod, at most 600. Set this to the
+                  cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in most Kubernetes clusters.
                 format: int32
                 maximum: 600
                 minimum: 0
@@ -1663,10 +1673,11 @@ spec:
                 type: integer
               erasureGracePeriodSeconds:
                 description: |-
-                  Seconds to wait before erasing data that a configuration change removed. This applies when you remove a room
-                  service, a domain or a user listed in a Secret, and when you shorten the retention period of messages or files.
-                  The data becomes unavailable immediately, but reverting the change within the grace period restores it. A value
-                  of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800 (seven days).
+                  Grace period, in seconds, before data removed by a configuration change is permanently erased. It applies when
+                  you delete a user from a Secret, remove a room service or a domain, or shorten the retention period of messages
+                  or files. The data becomes unavailable immediately, but reverting the change within the grace period restores
+                  it. A value of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800
+                  (seven days).
                 format: int64
                 maximum: 315360000
                 minimum: 0
@@ -1674,9 +1685,10 @@ spec:
                 type: integer
               expectedUsers:
                 description: |-
-                  Expected number of users. The limits, budgets, `resources` and initial volume size that you do not set follow
-                  from it. A change restarts the pods one at a time if it changes their resources, and never resizes an existing
-                  volume. By default, the limits allow for 10000 users, and the requests and volumes suit 1000.
+                  Expected number of users. The operator uses this number to calculate the defaults for limits, memory budgets,
+                  `resources` and the initial volume size. If a new value changes the pods' resources, the pods restart one at a
+                  time. Existing volumes are not resized. If this field is not set, the limits are sized for 10000 users, and the
+                  resource requests and volumes for 1000 users.
                 format: int32
                 maximum: 1000000
                 minimum: 1
@@ -1707,8 +1719,9 @@ spec:
                         annotations:
                           additionalProperties:
                             type: string
-                          description: Annotations for this member's Service, at most
-                            16. They are added to `expose.annotations`.
+                          description: |-
+                            Annotations for this member's Service, at most 16. The Service also gets the annotations in
+                            `expose.annotations`.
                           maxProperties: 16
                           type: object
                         host:
@@ -1757,8 +1770,8 @@ spec:
                 type: string
               jitsi:
                 description: |-
-                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing
-                  this field causes a rolling restart; changing its subfields does not. Removing the field ends all
+                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing this
+                  field causes a rolling restart. Changing its subfields does not restart pods. Removing this field ends all
                   conferences.
                 nullable: true
                 properties:
@@ -1773,12 +1786,12 @@ spec:
                     type: array
                   allowEmptyToken:
                     description: |-
-                      Allows participants to log in without a token even though `login` is `Tokens`. Applies to the participant
-                      domain, and corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
+                      Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is `Tokens`. This
+                      corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default false.
                     type: boolean
                   authDomain:
                     description: Domain for the accounts of Jitsi components. Default
-                      `auth.<domain>`.
+                      `auth.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -1795,8 +1808,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. Its value may have at
-                              most 65 536 bytes.
+                            description: Key in the Secret. The value stored under
+                              this key must not exceed 65 536 bytes.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[-._a-zA-Z0-9]+$
@@ -1821,8 +1834,8 @@ spec:
                               with each request.
                             properties:
                               key:
-                                description: Key in the Secret. Its value may have
-                                  at most 65 536 bytes.
+                                description: Key in the Secret. The value stored under
+                                  this key must not exceed 65 536 bytes.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[-._a-zA-Z0-9]+$
@@ -1874,8 +1887,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key in the Secret. Its value may have
-                                  at most 65 536 bytes.
+                                description: Key in the Secret. The value stored under
+                                  this key must not exceed 65 536 bytes.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[-._a-zA-Z0-9]+$
@@ -1906,8 +1919,8 @@ spec:
                             type: string
                           idAttribute:
                             description: |-
-                              An attribute that uniquely identifies a person, such as `entryUUID`. It prevents a different person with the
-                              same user name from logging in to the account.
+                              An LDAP attribute, such as `entryUUID`, that uniquely identifies a person. If a user name is later reassigned to
+                              someone else, this attribute prevents the new person from logging in to the existing account.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
@@ -1920,8 +1933,8 @@ spec:
                             nullable: true
                             type: string
                           sharedGroups:
-                            description: Search filter for shared roster groups. Members
-                              of such a group appear in each other's rosters.
+                            description: Search filter for the groups whose members
+                              appear in each other's rosters (contact lists).
                             maxLength: 2048
                             minLength: 1
                             nullable: true
@@ -1945,8 +1958,8 @@ spec:
                             type: string
                           urls:
                             description: |-
-                              URLs of LDAP servers that hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for
-                              STARTTLS.
+                              URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
+                              `ldap://HOST[:PORT]` for STARTTLS.
                             items:
                               maxLength: 300
                               pattern: ^ldaps?://[^/@ ]+/?$
@@ -2008,8 +2021,8 @@ spec:
                             nullable: true
                             type: string
                           sharedGroups:
-                            description: Shared roster groups, or `*` for all groups.
-                              Members of such a group appear in each other's rosters.
+                            description: The groups whose members appear in each other's
+                              rosters (contact lists). Use `*` to select all groups.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -2089,8 +2102,8 @@ spec:
                         nullable: true
                         type: boolean
                       tenants:
-                        description: Enables URLs of the form `/tenant/room`. Default
-                          true.
+                        description: Enables conference URLs of the form `/<tenant>/<room>`.
+                          Default true.
                         nullable: true
                         type: boolean
                       tokenAffiliation:
@@ -2105,8 +2118,8 @@ spec:
                         type: boolean
                       verifySubject:
                         description: |-
-                          Requires a token's `sub` claim to be `*` or the tenant name. If there is no tenant, the claim must be `*` or the
-                          domain. Default false.
+                          Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room without a tenant,
+                          the claim must be `*` or the value of `jitsi.domain`. Default false.
                         nullable: true
                         type: boolean
                       waitForHost:
@@ -2125,7 +2138,7 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   guestDomain:
-                    description: Domain for guests. Default `guest.<domain>`.
+                    description: Domain for guests. Default `guest.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2138,7 +2151,7 @@ spec:
                     type: boolean
                   hiddenDomain:
                     description: Domain for the recorder and the transcriber. Default
-                      `hidden.<domain>`.
+                      `hidden.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2146,7 +2159,7 @@ spec:
                     type: string
                   internalMucDomain:
                     description: Domain of the rooms in which videobridges announce
-                      themselves. Default `internal-muc.<domain>`.
+                      themselves. Default `internal-muc.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2162,7 +2175,7 @@ spec:
                     nullable: true
                     type: string
                   mucDomain:
-                    description: Domain for conference rooms. Default `muc.<domain>`.
+                    description: Domain for conference rooms. Default `muc.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -2214,8 +2227,8 @@ spec:
                     type: object
                   relays:
                     description: |-
-                      STUN and TURN servers, at most 16. Their Secrets may use the Jitsi chart's key `TURN_CREDENTIALS` instead of
-                      `secret`. Default: the value of `clients.relays`.
+                      STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret under the key
+                      `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default: the value of `clients.relays`.
                     items:
                       description: A STUN or TURN server that is advertised to clients
                         (XEP-0215) so that calls work across firewalls.
@@ -2286,8 +2299,8 @@ spec:
                     type: string
                   secrets:
                     description: |-
-                      Secrets to use instead of the release's Secrets. This corresponds to `existingSecretName` in the Jitsi
-                      chart.
+                      Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the Helm release. This
+                      corresponds to `existingSecretName` in the Jitsi chart.
                     nullable: true
                     properties:
                       jibri:
@@ -2391,8 +2404,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. Its value may have at
-                              most 65 536 bytes.
+                            description: Key in the Secret. The value stored under
+                              this key must not exceed 65 536 bytes.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[-._a-zA-Z0-9]+$
@@ -2427,8 +2440,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. Its value may have at
-                              most 65 536 bytes.
+                            description: Key in the Secret. The value stored under
+                              this key must not exceed 65 536 bytes.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[-._a-zA-Z0-9]+$
@@ -2445,8 +2458,8 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a key server that serves each public key at `<URL>/<SHA-256 of its kid>.pem`. The members'
-                          NetworkPolicy allows connections to the port in this URL.
+                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
+                          SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -2508,8 +2521,9 @@ spec:
                     set together'
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               limits:
-                description: Limits on stanzas, connections and queues, and the memory
-                  budgets of modules. They apply to all members.
+                description: |-
+                  Limits on stanzas, connections and queues, and memory budgets for server modules such as `roster`. These
+                  settings apply to all members.
                 nullable: true
                 properties:
                   budgets:
@@ -2520,15 +2534,15 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                       type: string
                     description: |-
-                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice
-                      the sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget,
-                      whose default follows from `expectedUsers`.
+                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice the
+                      sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget. The
+                      default budgets are calculated from `expectedUsers`.
                     maxProperties: 32
                     type: object
                   connections:
                     description: |-
-                      Maximum number of connections per member, counting both bridges and clients. Default: three per expected user,
-                      and at least 10000.
+                      Maximum number of connections per member, counting both bridges and clients. Default: three times
+                      `expectedUsers` or 10000, whichever is higher.
                     format: int64
                     maximum: 1000000
                     minimum: 1000
@@ -2621,8 +2635,8 @@ spec:
                   rule: self in [1, 3, 5, 7]
               resources:
                 description: |-
-                  CPU and memory of each member. The default requests are 100m and 128Mi. The default memory limit is 1Gi or
-                  the memory request, whichever is higher. These defaults rise with `expectedUsers`.
+                  CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory. The default memory
+                  limit is 1Gi or the memory request, whichever is higher. These defaults rise with `expectedUsers`.
                 nullable: true
                 properties:
                   limits:
@@ -2670,13 +2684,14 @@ spec:
                 nullable: true
                 properties:
                   identityRef:
-                    description: A Secret that contains the private key for decrypting
-                      the backup, as written by `xmpp backup key`.
+                    description: |-
+                      A Secret that contains the private key for decrypting the backup. This is the key that `xmpp backup key`
+                      generated.
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. Its value must have 1 to 1024
-                          bytes. Default `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2705,8 +2720,8 @@ spec:
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. Its value must have 1 to 1024
-                          bytes. Default `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2784,9 +2799,10 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. For backups, it may also contain
-                          `AWS_SESSION_TOKEN`. Required for uploads. If it is not set, backups use the workload identity of the
-                          service account in `podTemplate.spec.serviceAccountName`.
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
+                          required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
+                          service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                          `AWS_SESSION_TOKEN`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -2809,8 +2825,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Additional environment variables for `xmpp backup`, such as `HTTPS_PROXY` or
-                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`, at most 16. Do not put secrets here.
+                          Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
+                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
@@ -2926,8 +2942,8 @@ spec:
                       type: string
                     fixed:
                       description: |-
-                        Room configuration fields that owners cannot change, such as `persistentroom`. Omit the `muc#roomconfig_`
-                        prefix.
+                        Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_` prefix, as in
+                        `persistentroom`.
                       items:
                         maxLength: 32
                         minLength: 1
@@ -2945,8 +2961,8 @@ spec:
                       type: array
                     senders:
                       description: |-
-                        Addresses and domains that may use the service in addition to `owners`, at most 100. By default, anyone can
-                        use the service.
+                        Up to 100 addresses and domains that may use the service. The addresses in `owners` may also use it. By default,
+                        anyone can use the service.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -2974,8 +2990,9 @@ spec:
                 - domain
                 x-kubernetes-list-type: map
               rooms:
-                description: The chat room service. If this field is not set, the
-                  operator does not change the service.
+                description: |-
+                  Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
+                  unchanged.
                 nullable: true
                 properties:
                   creators:
@@ -3041,9 +3058,9 @@ spec:
                 properties:
                   size:
                     description: |-
-                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot
-                      shrink. The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` with
-                      `chat`. With `expectedUsers`, the volumes of a new cluster hold one year of history by default.
+                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot shrink.
+                      The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` if `chat` is set. If
+                      `expectedUsers` is set, the default for a new cluster is large enough for one year of message history.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -3077,9 +3094,9 @@ spec:
                 properties:
                   bridgeCA:
                     description: |-
-                      Requires every bridge to present a client certificate in addition to its secret. The certificate must be
-                      valid for the bridge's address and issued by one of these CAs. CA changes take effect without a restart. By
-                      default, no client certificate is required.
+                      Requires every bridge to present a client certificate in addition to its secret. The certificate must be valid
+                      for the bridge's address and issued by one of the CAs that this field references. CA changes take effect without
+                      a restart. By default, no client certificate is required.
                     nullable: true
                     properties:
                       configMapRef:
@@ -3129,8 +3146,8 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   generated:
-                    description: The operator creates a CA, and issues and renews
-                      the certificate.
+                    description: If set, the operator creates its own CA and uses
+                      it to issue and renew the server certificate.
                     nullable: true
                     type: object
                   issuerRef:
@@ -3222,13 +3239,14 @@ spec:
                 type: object
               web:
                 description: |-
-                  Enables the web pages, which `kubectl xmpp web` opens. They listen only on the loopback address of each pod. Adding or removing
-                  this field restarts the pods one at a time; changing accounts does not. Default: disabled.
+                  Enables the administration web pages. They are served only on the loopback address of each pod, so use
+                  `kubectl xmpp web` to open them. Adding or removing this field restarts the pods one at a time. Changing web
+                  accounts does not restart pods. Default: disabled.
                 nullable: true
                 properties:
                   adminsFrom:
-                    description: Accounts that can view all pages, change users, rooms
-                      and domains, and download backups.
+                    description: Administrator accounts. They can view all pages,
+                      download backups, and change users, rooms and domains.
                     nullable: true
                     properties:
                       secretRef:
@@ -3340,8 +3358,8 @@ spec:
                       type: string
                     registeredOn:
                       description: |-
-                        The member to which the bridge is connected. For a shared bridge, this is the member with the oldest
-                        connection.
+                        The member to which the bridge is connected. For a shared bridge, this is the member that holds the bridge's
+                        oldest connection.
                       nullable: true
                       type: string
                     rotatingSince:
@@ -3351,8 +3369,8 @@ spec:
                       nullable: true
                       type: string
                     secretGeneration:
-                      description: Generation of the bridge's newest secret in the
-                        cluster.
+                      description: Generation (version number) of the newest secret
+                        that the XMPP cluster has for this bridge.
                       format: int64
                       nullable: true
                       type: integer
@@ -3432,8 +3450,9 @@ spec:
                     type: string
                   zone:
                     description: |-
-                      Records to add to the DNS zone of the XMPP domain. They are required for bridges that are configured with
-                      only the domain. Without `spec.expose`, their targets resolve only inside the Kubernetes cluster.
+                      Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
+                      domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
+                      Kubernetes cluster.
                     items:
                       type: string
                     type: array
@@ -3467,9 +3486,9 @@ spec:
                 type: string
               level:
                 description: |-
-                  The cluster level, which determines the features and data formats in use. The level is raised when all
-                  members support the next level. After that, members cannot be downgraded to a release that lacks support for
-                  it.
+                  The cluster level, which determines the features and data formats in use. The cluster level is raised when all
+                  members support the next level. Members cannot be downgraded to a release that does not support the current
+                  cluster level.
                 format: int32
                 nullable: true
                 type: integer
@@ -3479,8 +3498,9 @@ spec:
                   description: Status of a member.
                   properties:
                     address:
-                      description: Address for bridges outside the Kubernetes network,
-                        as `host:port`, if the cluster is exposed.
+                      description: |-
+                        The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
+                        cluster is exposed.
                       nullable: true
                       type: string
                     caughtUp:
@@ -3539,17 +3559,19 @@ spec:
                 properties:
                   message:
                     default: ""
-                    description: The reason for the step, or for waiting.
+                    description: Why the operator is taking this step, or why it is
+                      waiting.
                     type: string
                   step:
                     default: ""
-                    description: Name of the step, or `Wait`.
+                    description: Name of the operator's next step, or `Wait` if the
+                      operator is waiting.
                     type: string
                 type: object
               registered:
                 default: ""
-                description: Number of connected bridges and number of bridges in
-                  the spec, such as `2/2`.
+                description: Number of connected bridges out of all bridges in the
+                  spec, such as `2/2`.
                 type: string
               replicas:
                 default: 0
