@@ -70,8 +70,7 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
     let mut shown = Vec::new();
     let caught_up = (0..30_000).any(|_| {
         world.step(true);
-        let node = world.hosts[slow].node();
-        shown.extend(node.and_then(|it| it.consensus.incoming_snapshot()));
+        shown.extend(world.hosts[slow].incoming_snapshot());
         world.hosts[slow].is_ready()
     });
     assert!(caught_up, "it gets one snapshot after the other");
@@ -80,8 +79,7 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
         shown.iter().any(is_partial),
         "the transfer shows no progress"
     );
-    let node = world.hosts[slow].node().expect("it is ready");
-    assert_eq!(node.consensus.incoming_snapshot(), None);
+    assert_eq!(world.hosts[slow].incoming_snapshot(), None);
 }
 
 #[test]
