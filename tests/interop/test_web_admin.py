@@ -186,7 +186,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await follow(page, "Remove other.test")
         confirm = "Type the domain name to confirm"
         await send(page, "Remove the domain")
-        await faulty(page, confirm, "does not match the domain name")
+        await faulty(page, confirm, "Does not match the domain name")
         await expect(page.get_by_text("This permanently erases 1 user.")).to_be_visible()
         await at.shot("domain-remove")
         await send(page, "Remove the domain", {confirm: "other.test"})
