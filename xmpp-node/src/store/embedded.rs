@@ -289,7 +289,9 @@ mod tests {
         }
         Sqlite::open(&stale.path().join(&name), "c")?;
         let refused = cursor(&store(node, Some(stale.path()), 1));
-        assert!(matches!(refused, Err(Error::Failed(why)) if why.contains("nothing was deleted")));
+        assert!(
+            matches!(refused, Err(Error::Failed(why)) if why.contains("neither store was deleted"))
+        );
         assert_eq!(cursor(&store(node, Some(empty.path()), 1)), Ok(7));
         Ok(())
     }
