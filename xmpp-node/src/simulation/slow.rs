@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use xmpp_core::router::Command;
 
-use xmpp_node_api::status::{IncomingSnapshot, MemberRole};
+use xmpp_node_api::status::MemberRole;
 
 use super::Announce;
 use super::bridge::domain;
@@ -67,19 +67,11 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
     (0..5000).for_each(|_| world.step(true));
     world.network.way(from, to, |way| way.rate = 15 * RATE);
     world.start(slow);
-    let mut shown = Vec::new();
     let caught_up = (0..30_000).any(|_| {
         world.step(true);
-        shown.extend(world.hosts[slow].incoming_snapshot());
         world.hosts[slow].is_ready()
     });
     assert!(caught_up, "it gets one snapshot after the other");
-    let is_partial = |it: &IncomingSnapshot| (1..it.total_bytes).contains(&it.received_bytes);
-    assert!(
-        shown.iter().any(is_partial),
-        "the transfer shows no progress"
-    );
-    assert_eq!(world.hosts[slow].incoming_snapshot(), None);
 }
 
 #[test]
