@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::item::{Item, OVERHEAD};
+use super::item::Item;
 
 /// The text of an item that other queues may have too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub(crate) struct SharedText {
     /// The place in the log, which is the same in all queues.
     pub(crate) place: (u64, u32),
     pub(crate) bytes: u64,
+    /// The bytes that each item with this text counts for in addition.
+    pub(crate) overhead: u64,
 }
 
 /// In how many queues each shared text waits. Follows from the queues.
@@ -51,7 +53,7 @@ impl Copies {
     pub(crate) fn remove(&mut self, texts: &[SharedText]) -> u64 {
         let mut stay = 0;
         for text in texts {
-            self.bytes -= OVERHEAD;
+            self.bytes -= text.overhead;
             match self.queues.get_mut(&text.place) {
                 Some(count) if *count > 1 => {
                     *count -= 1;

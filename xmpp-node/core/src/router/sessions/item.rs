@@ -1,13 +1,16 @@
 //! A stanza in a queue, and what a snapshot stores of it.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::copies::SharedText;
+use crate::jid::Jid;
 use crate::stanza::{Kind, RoutedStanza};
 
 /// The bytes that a queued stanza counts for in addition to its text.
-pub(super) const OVERHEAD: u64 = 96;
+const OVERHEAD: u64 = 96;
 
 /// A stanza in a queue.
 ///
@@ -32,6 +35,8 @@ pub struct Item {
     pub(super) shared: bool,
     /// Whether this accepted stanza came to a client through a service, such as a private message through a room.
     pub(in crate::router) relayed: bool,
+    /// See [`Self::recipient`].
+    pub(in crate::router) recipient: Option<Box<Jid>>,
 }
 
 impl Item {
@@ -44,6 +49,7 @@ impl Item {
         Self {
             shared: !original && stanza.to().is_none(),
             relayed: false,
+            recipient: None,
             stanza,
             index,
             offset,
@@ -64,7 +70,21 @@ impl Item {
             original: false,
             shared: true,
             relayed: false,
+            recipient: None,
         }
+    }
+
+    /// The address that must be written as `to`, if the item is in the queue of a route and shares its text with other items.
+    #[must_use]
+    pub fn recipient(&self) -> Option<&Jid> {
+        self.recipient.as_deref()
+    }
+
+    /// [`Self::recipient`], or else the `to` of the stanza.
+    #[must_use]
+    pub fn to(&self) -> Option<Cow<'_, str>> {
+        let recipient = self.recipient().map(|it| Cow::Borrowed(it.as_str()));
+        recipient.or_else(|| self.stanza.to())
     }
 
     /// The text, if other queues may share it.
@@ -72,6 +92,7 @@ impl Item {
         self.shared.then(|| SharedText {
             place: (self.index, self.offset),
             bytes: self.stanza.bytes.len() as u64,
+            overhead: self.cost() - self.stanza.bytes.len() as u64,
         })
     }
 
@@ -83,7 +104,7 @@ impl Item {
     /// The bytes that the item counts for in the limits.
     #[must_use]
     pub fn cost(&self) -> u64 {
-        cost_of(&self.stanza)
+        cost_of(&self.stanza) + self.recipient().map_or(0, |it| it.as_str().len() as u64)
     }
 
     /// The same with a copy of its text, so that the item does not keep its whole batch in memory.
@@ -102,6 +123,8 @@ pub(crate) fn cost_of(stanza: &RoutedStanza) -> u64 {
 const REPEATED: u8 = 4;
 /// Stands there for [`Item::relayed`], from version 9 on.
 const RELAYED: u8 = 8;
+/// Stands there for an item with a [recipient](Item::recipient), from level 6 on.
+const ADDRESSED: u8 = 16;
 
 /// The part of an item that a snapshot stores in addition to its text.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -122,7 +145,12 @@ impl ItemHead {
         Self {
             kind: item.stanza.kind as u8
                 | if is_repeated { REPEATED } else { 0 }
-                | if item.relayed { RELAYED } else { 0 },
+                | if item.relayed { RELAYED } else { 0 }
+                | if item.recipient.is_some() {
+                    ADDRESSED
+                } else {
+                    0
+                },
             answerable: item.stanza.answerable,
             tag_len: item.stanza.tag_len,
             len: u32::try_from(item.stanza.bytes.len()).unwrap_or(u32::MAX),
@@ -141,6 +169,10 @@ impl ItemHead {
         self.kind & REPEATED != 0
     }
 
+    pub(crate) fn has_recipient(&self) -> bool {
+        self.kind & ADDRESSED != 0
+    }
+
     /// The index and the offset of the item.
     pub(crate) fn place(&self) -> (u64, u32) {
         (self.index, self.offset)
@@ -149,7 +181,7 @@ impl ItemHead {
     /// Restores the item; `None` if the kind is unknown or the start tag would be longer than the
     /// stanza.
     pub(crate) fn item(self, bytes: Bytes) -> Option<Item> {
-        let kind = Kind::from_code(self.kind & !(REPEATED | RELAYED))?;
+        let kind = Kind::from_code(self.kind & !(REPEATED | RELAYED | ADDRESSED))?;
         let stanza = RoutedStanza {
             kind,
             answerable: self.answerable,

@@ -372,6 +372,8 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         // Follows from the stanza.
         shared: _,
         relayed,
+        // Its length is part of the cost of the queue.
+        recipient: _,
     } = item;
     let RoutedStanza {
         kind,

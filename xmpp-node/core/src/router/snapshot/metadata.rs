@@ -223,8 +223,17 @@ pub(in crate::router) fn write_texts(router: &Router, out: &mut dyn Write) -> io
     let sessions = router.sessions.values().map(|session| &session.queue);
     let queues = sessions.chain(router.users.values().map(|user| &*user.offline));
     let mut is_first = first_occurrences(router);
-    let mut items = queues.flat_map(Queue::items).filter(|item| is_first(item));
-    items.try_for_each(|item| out.write_all(&item.stanza.bytes))
+    for item in queues.flat_map(Queue::items) {
+        if is_first(item) {
+            out.write_all(&item.stanza.bytes)?;
+        }
+        if let Some(recipient) = item.recipient().map(Jid::as_str) {
+            // A JID has at most 3071 bytes.
+            out.write_all(&(recipient.len() as u16).to_le_bytes())?;
+            out.write_all(recipient.as_bytes())?;
+        }
+    }
+    Ok(())
 }
 
 /// Tells of each item whether its text is written. From version 7 on, a text that queues share is written only once.
@@ -251,7 +260,10 @@ fn read_items(
             Some(read_text(input, head.len())?)
         };
         let item = text.and_then(|text| head.item(text));
-        let item = item.ok_or_else(|| malformed("invalid stanza in snapshot"))?;
+        let mut item = item.ok_or_else(|| malformed("invalid stanza in snapshot"))?;
+        if head.has_recipient() {
+            item.recipient = Some(Box::new(read_recipient(input)?));
+        }
         texts.extend(
             item.shared_text()
                 .map(|it| (it.place, item.stanza.bytes.clone())),
@@ -259,6 +271,15 @@ fn read_items(
         items.push_back(item);
     }
     Ok(items)
+}
+
+fn read_recipient(input: &mut dyn Read) -> io::Result<Jid> {
+    let mut len = [0; 2];
+    input.read_exact(&mut len)?;
+    let text = read_text(input, u16::from_le_bytes(len).into())?;
+    let jid = str::from_utf8(&text).ok();
+    jid.and_then(|it| Jid::from_normalized(it).ok())
+        .ok_or_else(|| malformed("invalid recipient in snapshot"))
 }
 
 fn read_text(input: &mut dyn Read, len: usize) -> io::Result<Bytes> {
