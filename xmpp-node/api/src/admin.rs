@@ -17,6 +17,7 @@ mod domains;
 mod erasure;
 mod erasure_size;
 mod error;
+mod federation;
 mod invitation;
 mod jitsi;
 pub mod merge;
@@ -49,6 +50,7 @@ pub use self::erasure::{
 };
 pub use self::erasure_size::{ErasureScope, ErasureSize};
 pub use self::error::{AdminError, ErrorCode};
+pub use self::federation::*;
 pub use self::invitation::*;
 pub use self::jitsi::{
     Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
@@ -152,6 +154,16 @@ declare::responses! {
     UserInvitation(UserInvitation),
     /// All of these, and their settings.
     UserInvitations(UserInvitations),
+    /// The federation settings, and their effect on each member.
+    Federation(Box<FederationState>),
+    /// The blocked domains.
+    BlockedDomains(BlockedDomains),
+    /// Links to remote servers.
+    FederationLinks(FederationLinks),
+    /// The result of a federation test.
+    FederationTrial(FederationTrial),
+    /// The spam reports, oldest first.
+    SpamReports(Vec<SpamReport>),
 }
 
 /// The settings that a reload did not apply.

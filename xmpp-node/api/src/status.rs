@@ -7,6 +7,7 @@ mod capacity;
 mod disk;
 mod divergence;
 mod domains;
+mod federation;
 mod health;
 mod level;
 mod overridden;
@@ -35,6 +36,9 @@ use crate::time::Timestamp;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
+pub use self::federation::{
+    FederatedName, FederationLink, FederationPort, FederationStatus, LinkState,
+};
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
 pub use self::overridden::OverriddenKey;
@@ -202,6 +206,9 @@ pub struct NodeStatus {
     /// The snapshot that this node is receiving or installing, for example while it joins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incoming_snapshot: Option<IncomingSnapshot>,
+    /// Federation, if it is enabled for a domain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub federation: Option<Box<FederationStatus>>,
 }
 
 /// The XMPP domain and listener addresses of a node. Disabled listeners are omitted.

@@ -97,5 +97,6 @@ pub fn sample(number: u64) -> NodeStatus {
         capacities: Vec::new(),
         size: None,
         incoming_snapshot: None,
+        federation: None,
     }
 }

@@ -1,0 +1,128 @@
+//! The status of federation on one node.
+
+use std::net::SocketAddr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::QueueStatus;
+use crate::admin::FederationMode;
+use crate::time::Timestamp;
+
+/// Federation as one node sees it. Ports, certificates and incoming streams are the node's own; the rest is cluster-wide.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct FederationStatus {
+    /// The local names that remote servers may address: user domains, open room services and bridges.
+    pub names: Vec<FederatedName>,
+    /// The node's ports for remote servers.
+    pub ports: Vec<FederationPort>,
+    /// The number of the node's incoming streams.
+    pub incoming_streams: u64,
+    /// The number of links.
+    pub links: u64,
+    /// The number of links whose last attempt failed and that have queued stanzas.
+    pub failing_links: u64,
+    /// The stanzas that are queued for all remote servers.
+    pub queue: QueueStatus,
+    /// Up to ten of the failing links, longest queue first.
+    pub failing: Vec<FederationLink>,
+    /// The number of spam reports that have not been dismissed.
+    pub spam_reports: u64,
+    /// Whether the cluster publishes an abuse address (XEP-0157).
+    pub has_abuse_address: bool,
+}
+
+/// A local name that remote servers may address.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct FederatedName {
+    /// The domain.
+    pub name: String,
+    /// The user domain whose policy applies; equal to `name` for a user domain.
+    pub domain: String,
+    /// The mode of that user domain.
+    pub mode: FederationMode,
+    /// Whether none of the node's certificates is valid for the name.
+    pub lacks_certificate: bool,
+    /// Whether the system CAs do not trust the certificate, so that only servers that know its CA accept it.
+    pub private_ca: bool,
+}
+
+/// A port for remote servers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FederationPort {
+    /// The listen address.
+    pub address: SocketAddr,
+    /// Whether the port uses direct TLS (XEP-0368) instead of STARTTLS.
+    pub direct_tls: bool,
+    /// Why the port is not open. The node keeps retrying.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+impl FederationPort {
+    /// The service label of the port's SRV records.
+    #[must_use]
+    pub const fn service(&self) -> &'static str {
+        match self.direct_tls {
+            true => "_xmpps-server",
+            false => "_xmpp-server",
+        }
+    }
+}
+
+/// The outgoing link from a local domain to a remote domain, with its queue.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FederationLink {
+    /// The local domain.
+    pub local: String,
+    /// The remote domain.
+    pub remote: String,
+    /// The state.
+    pub state: LinkState,
+    /// The member that serves the link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// The stanzas that the remote server has not confirmed.
+    pub queue: QueueStatus,
+    /// The number of consecutive failed attempts.
+    #[serde(default)]
+    pub failures: u32,
+    /// Why the last attempt failed. It can include text from the remote server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_error: Option<String>,
+    /// When the first of the consecutive attempts failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_since: Option<Timestamp>,
+    /// When the next attempt is due.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_attempt: Option<Timestamp>,
+}
+
+/// The state of a [`FederationLink`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum LinkState {
+    /// There is no connection, and none is needed.
+    Idle,
+    /// A member is connecting.
+    Connecting,
+    /// The connection is established.
+    Connected,
+    /// The last attempt failed, and the link waits for the next one.
+    Waiting,
+}
+
+impl LinkState {
+    /// The name in JSON and in tables.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Idle => "idle",
+            Self::Connecting => "connecting",
+            Self::Connected => "connected",
+            Self::Waiting => "waiting",
+        }
+    }
+}
