@@ -66,6 +66,8 @@ pub(crate) struct Outline {
     pub(crate) children: u32,
     /// The positions of child elements `<stanza-id xmlns='urn:xmpp:sid:0'/>`.
     pub(crate) stanza_ids: Vec<Span>,
+    /// The first limit that the element exceeds, on a server stream.
+    pub(crate) excess: Option<Box<FrameError>>,
 }
 
 /// The state of the check between two tags.
@@ -74,6 +76,8 @@ pub(crate) struct Checker {
     limits: Limits,
     /// Whether only [`names`] of all editions of XML pass.
     pub(crate) is_portable: bool,
+    /// Whether the elements come from a remote server.
+    pub(crate) is_server: bool,
     scope: Scope,
     open: Vec<Open>,
     outline: Outline,
@@ -105,6 +109,7 @@ impl Checker {
         Self {
             limits,
             is_portable: false,
+            is_server: false,
             scope: Scope::default(),
             open: Vec::new(),
             outline: Outline::default(),
@@ -131,6 +136,29 @@ impl Checker {
         std::mem::take(&mut self.outline)
     }
 
+    /// Reports that the element exceeds a limit. On a server stream, that is only recorded in its outline.
+    pub(crate) fn exceeds(&mut self, error: FrameError) -> Result<(), FrameError> {
+        if !self.is_server {
+            return Err(error);
+        }
+        self.outline.excess.get_or_insert_with(|| Box::new(error));
+        Ok(())
+    }
+
+    /// Checks a count whose cost grows faster than the input, so that a server stream tolerates only a multiple of its limit.
+    fn check_count(
+        &mut self,
+        count: usize,
+        limit: usize,
+        text: &'static str,
+    ) -> Result<(), FrameError> {
+        match count {
+            _ if count < limit => Ok(()),
+            _ if count / TOLERANCE < limit => self.exceeds(FrameError::LimitExceeded(text)),
+            _ => Err(FrameError::LimitExceeded(text)),
+        }
+    }
+
     /// Checks the start tag `bytes[span]`. Returns whether it completed the outermost element.
     pub(crate) fn start_tag(&mut self, bytes: &[u8], span: Span) -> Result<bool, FrameError> {
         self.open_tag(bytes, span)?;
@@ -140,7 +168,7 @@ impl Checker {
     /// Checks the start tag `bytes[span]` and leaves its element open, even if the tag is empty.
     pub(crate) fn open_tag(&mut self, bytes: &[u8], span: Span) -> Result<(), FrameError> {
         if self.open.len() >= self.limits.max_depth {
-            return Err(FrameError::LimitExceeded("elements are nested too deeply"));
+            self.exceeds(FrameError::LimitExceeded("elements are nested too deeply"))?;
         }
         let tag = str::from_utf8(span.of(bytes)).map_err(|_| FrameError::UnsupportedEncoding)?;
         let base = span.start as usize;
@@ -149,7 +177,16 @@ impl Checker {
         let name = reader.name();
         self.check_name(name)?;
         self.read_attributes(&mut reader, base, bytes)?;
-        let resolved = self.scope.resolve(name.prefix, bytes)?;
+        let resolved = match self.scope.resolve(name.prefix, bytes) {
+            Err(_)
+                if self.is_server
+                    && self.open.is_empty()
+                    && self.scope.is_dialback(name.prefix) =>
+            {
+                Resolved::Dialback
+            }
+            resolved => resolved?,
+        };
         let element = Span::new(base + 1, base + 1 + name.len());
         match self.open.len() {
             0 => self.begin_outline(span, name, resolved, bytes),
@@ -213,13 +250,13 @@ impl Checker {
         self.open.is_empty()
     }
 
-    fn check_name(&self, name: Name<'_>) -> Result<(), FrameError> {
+    fn check_name(&mut self, name: Name<'_>) -> Result<(), FrameError> {
         if name.len() > self.limits.max_name_bytes {
-            return Err(FrameError::LimitExceeded("name is too long"));
+            return self.exceeds(FrameError::LimitExceeded("name is too long"));
         }
         if self.is_portable && !(names::is_portable(name.local) && names::is_portable(name.prefix))
         {
-            return Err(FrameError::NotWellFormed(
+            return self.exceeds(FrameError::NotWellFormed(
                 "name has a character that the fourth edition of XML 1.0 has not",
             ));
         }
@@ -236,9 +273,8 @@ impl Checker {
         self.attributes.clear();
         let mut prefixed = false;
         while let Some(attribute) = reader.next_attribute()? {
-            if self.attributes.len() >= self.limits.max_attributes {
-                return Err(FrameError::LimitExceeded("too many attributes"));
-            }
+            let limit = self.limits.max_attributes;
+            self.check_count(self.attributes.len(), limit, "too many attributes")?;
             self.check_name(attribute.name)?;
             let start = base + attribute.start;
             let end = start + attribute.name.len();
@@ -280,9 +316,8 @@ impl Checker {
         base: usize,
         bytes: &[u8],
     ) -> Result<(), FrameError> {
-        if self.scope.len() >= self.limits.max_declarations() {
-            return Err(FrameError::LimitExceeded("too many namespace declarations"));
-        }
+        let limit = self.limits.max_declarations();
+        self.check_count(self.scope.len(), limit, "too many namespace declarations")?;
         let raw = attribute.raw();
         let end = base + attribute.end - 1;
         self.scope
@@ -321,6 +356,9 @@ impl Checker {
         Ok(())
     }
 }
+
+/// The multiple of the limits for attributes and declarations at which a server stream ends.
+const TOLERANCE: usize = 4;
 
 /// The name in a start tag `<name a='b'>`.
 pub(crate) fn start_tag_name(tag: &[u8]) -> &[u8] {

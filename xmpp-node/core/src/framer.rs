@@ -96,6 +96,18 @@ impl Framer {
         }
     }
 
+    /// A framer for a stream from a remote server, whose stanzas come from many users and have passed other limits than ours.
+    ///
+    /// One user must not be able to end that stream. So an element that is nested too deeply, has too many elements or attributes,
+    /// or has a name that is too long or not [portable](Self::portable) is returned with its [`Element::excess`]. A child of the stream
+    /// may use the header's prefix for dialback.
+    pub fn for_server(limits: Limits) -> Self {
+        let mut framer = Self::new(limits).portable();
+        framer.checker.is_server = true;
+        framer.limit_elements();
+        framer
+    }
+
     /// Refuses the names that only the fifth edition of XML 1.0 allows. This is for what is passed on to parsers of others.
     #[must_use]
     pub fn portable(mut self) -> Self {
@@ -263,7 +275,8 @@ impl Framer {
                 *count + 1
             };
             if *count > (self.limits.max_stanza_bytes / 32).max(8192) {
-                return Err(FrameError::LimitExceeded("stanza has too many elements"));
+                let error = FrameError::LimitExceeded("stanza has too many elements");
+                return self.checker.exceeds(error);
             }
         }
         Ok(())

@@ -4,7 +4,7 @@
 pub const COMPONENT_ACCEPT: &str = "jabber:component:accept";
 /// Content namespace of a client stream (RFC 6120, 4.8.2).
 pub const CLIENT: &str = "jabber:client";
-/// Content namespace of a stream between servers. Such streams are refused.
+/// Content namespace of a stream between servers (RFC 6120, 4.8.2).
 pub const SERVER: &str = "jabber:server";
 /// Namespace of the stream header, of features and of stream errors (RFC 6120, 4.8.1).
 pub const STREAMS: &str = "http://etherx.jabber.org/streams";
@@ -118,6 +118,8 @@ pub const FORM: &str = "jabber:x:data";
 pub const RESULT_SET: &str = "http://jabber.org/protocol/rsm";
 /// Server dialback (XEP-0220). Many peers declare its prefix `db`, although they never use it.
 pub const DIALBACK: &str = "jabber:server:dialback";
+/// The stream feature that announces dialback (XEP-0220, 2.4).
+pub const DIALBACK_FEATURE: &str = "urn:xmpp:features:dialback";
 /// Our own: with it, a component asks for XEP-0198 in its stream header, before it is bound.
 pub const MANAGEMENT: &str = "urn:xmppcluster:management:0";
 /// Relays, that is servers for STUN and TURN: both versions of XEP-0215.

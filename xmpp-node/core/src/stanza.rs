@@ -12,6 +12,7 @@ mod invitation;
 mod normalise;
 mod password;
 mod routed;
+mod server;
 mod uptime;
 
 use std::borrow::Cow;

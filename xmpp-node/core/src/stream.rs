@@ -7,6 +7,7 @@
 //! | [`starttls`] | the stream of a client before TLS (RFC 6120, 5) |
 //! | [`client`] | the stream of a client inside TLS (RFC 6120, 6 and 7) |
 //! | [`device`] | what that stream asks about devices and their tokens (XEP-0388, XEP-0484) |
+//! | [`server`] | streams between servers, in both directions (RFC 6120, XEP-0220) |
 //! | [`websocket`] | the same stream in WebSocket messages (RFC 7395) |
 //! | [`bosh`] | the same stream in HTTP requests and responses (XEP-0124, XEP-0206) |
 //! | `counting` | tells a peer which of its stanzas were accepted (XEP-0198) |
@@ -20,6 +21,7 @@ pub mod component;
 pub mod confirmation;
 mod counting;
 pub mod device;
+pub mod server;
 pub mod starttls;
 pub mod websocket;
 
@@ -320,9 +322,11 @@ pub const XEPS: &[(u16, &str)] = &[
         178,
         "Best Practices for Use of SASL EXTERNAL with Certificates",
     ),
+    (185, "Dialback Key Generation and Validation"),
     (198, "Stream Management"),
     (203, "Delayed Delivery"),
     (206, "XMPP Over BOSH"),
+    (220, "Server Dialback"),
     (352, "Client State Indication"),
     (359, "Unique and Stable Stanza IDs"),
     (368, "SRV records for XMPP over TLS"),

@@ -19,6 +19,8 @@ pub(crate) struct Header {
     /// All other prefixes. Elements must not use them, because such an element could not be written
     /// to another stream.
     pub(crate) others: Vec<Box<str>>,
+    /// The one of them that stands for dialback. On a server stream, a child of the stream may use it.
+    pub(crate) dialback: Option<Box<str>>,
 }
 
 /// The declarations of the header and of the open elements.
@@ -49,6 +51,7 @@ pub(super) enum Resolved {
     HeaderDefault,
     Xml,
     Streams,
+    Dialback,
     /// Index into the declarations of elements.
     Binding(usize),
 }
@@ -152,12 +155,18 @@ impl Scope {
         }
     }
 
+    /// Whether the header declares this prefix for dialback.
+    pub(super) fn is_dialback(&self, prefix: &str) -> bool {
+        self.header.dialback.as_deref() == Some(prefix)
+    }
+
     /// The name of a resolved namespace.
     pub(super) fn uri<'a>(&'a self, resolved: Resolved, bytes: &'a [u8]) -> &'a str {
         match resolved {
             Resolved::HeaderDefault => &self.header.default,
             Resolved::Xml => ns::XML,
             Resolved::Streams => ns::STREAMS,
+            Resolved::Dialback => ns::DIALBACK,
             Resolved::Binding(index) => self.bindings[index].uri.text(bytes),
         }
     }
@@ -165,7 +174,8 @@ impl Scope {
     /// See [`Identity`].
     pub(super) fn identity(&self, resolved: Resolved) -> Identity {
         match resolved {
-            Resolved::HeaderDefault => Identity::Default,
+            // Neither is the namespace of an attribute.
+            Resolved::HeaderDefault | Resolved::Dialback => Identity::Default,
             Resolved::Xml => Identity::Xml,
             Resolved::Streams => Identity::Streams,
             Resolved::Binding(index) => self.bindings[index].identity,

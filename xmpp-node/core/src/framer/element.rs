@@ -7,12 +7,13 @@ use quick_xml::XmlVersion;
 use quick_xml::events::attributes::Attributes;
 use quick_xml::name::QName;
 
+use super::FrameError;
 use crate::check::{Outline, Span};
 use crate::tag::{Children, checked, text_at};
 
 /// A complete element that has been checked. It is namespace-well-formed XML 1.0 in UTF-8 and
 /// contains nothing that RFC 6120, 11.1 forbids. It uses no prefix that only the stream header
-/// declares, except `stream`.
+/// declares, except `stream`, and that of dialback on a server stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Element {
     bytes: Bytes,
@@ -78,6 +79,11 @@ impl Element {
     /// step the first one with the name counts, whatever its namespace.
     pub fn text_at(&self, path: &[&str]) -> Option<Cow<'_, str>> {
         text_at(checked(&self.bytes), path)
+    }
+
+    /// The first limit that the element exceeds. Only [`Framer::for_server`](super::Framer::for_server) returns such elements.
+    pub fn excess(&self) -> Option<FrameError> {
+        self.outline.excess.as_deref().copied()
     }
 
     /// Number of child elements.

@@ -53,7 +53,7 @@ pub(super) fn read(
         return Err(FrameError::BadFormat);
     }
     let mut header = StreamHeader::default();
-    let mut others = Vec::new();
+    let (mut others, mut dialback) = (Vec::new(), None);
     while let Some(attribute) = reader.next_attribute()? {
         let value = attribute.value().into_owned();
         let name = attribute.name;
@@ -69,6 +69,9 @@ pub(super) fn read(
                 let known = value == ns::MANAGEMENT || prefix == "db" && value == ns::DIALBACK;
                 header.foreign_prefixes |= !known;
                 others.push(prefix.into());
+                if value == ns::DIALBACK {
+                    dialback = Some(prefix.into());
+                }
             }
             (_, "management") if checker.attribute_ns(name, bytes) == ns::MANAGEMENT => {
                 header.management = value == "1" || value == "true";
@@ -83,6 +86,7 @@ pub(super) fn read(
             default,
             stream: true,
             others,
+            dialback,
         },
     ))
 }

@@ -1,0 +1,78 @@
+//! Streams between servers (RFC 6120), and what their two directions share.
+//!
+//! A stream carries stanzas in one direction only, from the server that opened it. Both directions require TLS with a verified
+//! certificate.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `incoming` | a stream that a remote server has opened |
+//! | `outgoing` | a stream that this server has opened |
+//! | `dialback` | the keys of dialback (XEP-0185) |
+//!
+//! [`Framer::for_server`](crate::framer::Framer::for_server) reads these streams, and
+//! [`RoutedStanza::write_to_server`](crate::stanza::RoutedStanza::write_to_server) writes their stanzas.
+
+mod dialback;
+
+use std::borrow::Cow;
+
+use idna::uts46::{AsciiDenyList, DnsLength, Hyphens, Uts46};
+
+pub use self::dialback::DialbackSecret;
+use crate::jid::Jid;
+use crate::ns;
+use crate::xml::stream_header;
+
+/// The ALPN identifier of direct TLS (XEP-0368, 3).
+pub const ALPN: &[u8] = b"xmpp-server";
+
+/// The XML declaration and the header of a stream. Only the receiving server sends an `id`.
+#[must_use]
+pub fn header(from: Option<&str>, to: Option<&str>, id: Option<&str>) -> String {
+    stream_header(ns::SERVER)
+        .attr("xmlns:db", ns::DIALBACK)
+        .attr_if("from", from)
+        .attr_if("to", to)
+        .attr_if("id", id)
+        .attr("version", "1.0")
+        .attr("xml:lang", "en")
+        .document_start()
+}
+
+/// The normalised domain in an attribute of a header or of dialback; `None` unless the text is a JID with only a domainpart.
+#[must_use]
+pub fn domain(text: &str) -> Option<String> {
+    let jid = Jid::parse(text).ok()?;
+    (jid.as_str() == jid.domain()).then(|| jid.domain().to_owned())
+}
+
+/// A normalised domain as DNS, SNI and certificates have it: with A-labels in place of U-labels (RFC 5890).
+#[must_use]
+pub fn ascii_name(domain: &str) -> Option<Cow<'_, str>> {
+    let name = Uts46::new().to_ascii(
+        domain.as_bytes(),
+        AsciiDenyList::URL,
+        Hyphens::CheckFirstLast,
+        DnsLength::Verify,
+    );
+    name.ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_forms_of_an_internationalised_name_are_one_domain() {
+        for written in ["XN--BCHER-KVA.test.", "Bücher.test"] {
+            let domain = domain(written).expect("a domain");
+            assert_eq!(domain, "bücher.test");
+            assert_eq!(ascii_name(&domain).as_deref(), Some("xn--bcher-kva.test"));
+        }
+        assert_eq!(ascii_name("[::1]"), None);
+        assert_eq!(
+            ["", "ann@a.test", "a.test/r", "a b"].map(domain),
+            [const { None }; 4]
+        );
+    }
+}
