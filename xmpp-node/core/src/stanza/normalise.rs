@@ -104,17 +104,38 @@ impl Stanza {
 
     /// Removes each `<stanza-id/>` that claims to be from a domain that `is_local` accepts, or from a JID there (XEP-0359, 3).
     pub fn remove_stanza_ids(&mut self, is_local: impl Fn(&str) -> bool) {
-        if memchr::memmem::find(&self.content, b"stanza-id").is_none() {
-            return;
-        }
-        let is_forged = |child: &Child<'_>| {
+        self.remove_children("stanza-id", |child| {
             let by = child.value("by").and_then(|by| Jid::parse(&by).ok());
             child.is("stanza-id", ns::STANZA_ID) && by.is_some_and(|by| is_local(by.domain()))
-        };
+        });
+    }
+
+    /// Removes from a stanza of another server what only this server may write: the ids of [`Self::remove_stanza_ids`], a `<delay/>`
+    /// in the name of a local domain (XEP-0203), and the wrapper of a carbon (XEP-0280).
+    pub fn remove_forgeries(&mut self, is_local: impl Fn(&str) -> bool) {
+        if self.kind == Kind::Iq {
+            return;
+        }
+        self.remove_stanza_ids(&is_local);
+        self.remove_children("delay", |child| {
+            let from = child.value("from").and_then(|it| Jid::parse(&it).ok());
+            child.is("delay", ns::DELAY) && from.is_some_and(|it| is_local(it.as_str()))
+        });
+        // A namespace can be written with escapes, but the name of an element cannot.
+        self.remove_children("forwarded", |child| {
+            child.is("sent", ns::CARBONS) || child.is("received", ns::CARBONS)
+        });
+    }
+
+    /// Removes the chosen children. Content without the text `needle` is not taken apart.
+    fn remove_children(&mut self, needle: &str, is_removed: impl Fn(&Child<'_>) -> bool) {
+        if memchr::memmem::find(&self.content, needle.as_bytes()).is_none() {
+            return;
+        }
         let mut edits = Edits::new(&self.content);
         edits.parts.extend(
             self.children()
-                .filter(is_forged)
+                .filter(is_removed)
                 .map(|it| (it.whole, String::new())),
         );
         if let Some(content) = edits.finish() {

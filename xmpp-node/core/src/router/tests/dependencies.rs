@@ -18,6 +18,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("disabled_chat", ""),
     ("sizing", ""),
     ("private_xml", ""),
+    ("spam_reports", ""),
     ("blocking", ""),
     ("carbons", ""),
     ("shares", ""),
