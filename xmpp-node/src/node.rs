@@ -8,6 +8,7 @@
 //! - On a planned stop, a node hands leadership over, closes its streams so that their peers connect to other nodes,
 //!   and closes its links in order, so that no other node takes it for dead.
 
+pub(crate) mod acme;
 pub(crate) mod membership;
 mod overridden;
 pub(crate) mod parts;
@@ -92,6 +93,7 @@ pub struct Node {
     /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
     outdated: AtomicBool,
     pub(crate) site: OnceLock<Site>,
+    acme_port_errors: acme::PortErrors,
 }
 
 impl Node {
@@ -211,6 +213,7 @@ impl Node {
             removed: watch::Sender::new(None),
             outdated: AtomicBool::new(false),
             site: OnceLock::new(),
+            acme_port_errors: acme::PortErrors::default(),
         }))
     }
 

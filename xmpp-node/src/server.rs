@@ -173,6 +173,7 @@ impl Node {
         self.spawn(tasks, Self::watch_capacities);
         self.spawn(tasks, Self::follow_size);
         self.spawn(tasks, sync_directories);
+        self.spawn(tasks, Self::follow_acme);
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -6,6 +6,7 @@
 //! [`ErrorCode::NotLeader`] with the leader's address. All requests may be repeated safely.
 
 mod abuse;
+mod acme;
 mod audit;
 pub mod call;
 mod chat;
@@ -38,6 +39,7 @@ use serde::{Deserialize, Serialize};
 pub use self::abuse::{
     Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
 };
+pub use self::acme::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
 pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
@@ -146,6 +148,8 @@ declare::responses! {
     Settings(Box<Settings>),
     /// The accounts of the web pages, sorted by name.
     WebAccounts(Vec<WebAccount>),
+    /// The ACME settings and certificates.
+    Acme(Box<AcmeState>),
     /// An invitation.
     Invitation(Box<Invitation>),
     /// A new invitation of a user or a password reset, with its links.

@@ -206,6 +206,9 @@ pub struct NodeStatus {
     /// The snapshot that this node is receiving or installing, for example while it joins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incoming_snapshot: Option<IncomingSnapshot>,
+    /// The certificates from ACME, if it is enabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acme: Option<crate::admin::AcmeStatus>,
     /// Federation, if it is enabled for a domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub federation: Option<Box<FederationStatus>>,

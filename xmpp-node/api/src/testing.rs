@@ -97,6 +97,7 @@ pub fn sample(number: u64) -> NodeStatus {
         capacities: Vec::new(),
         size: None,
         incoming_snapshot: None,
+        acme: None,
         federation: None,
     }
 }

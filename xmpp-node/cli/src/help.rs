@@ -79,7 +79,7 @@ const GROUPS: [(&str, &str); 7] = [
         "Users and services",
         "user room domain chat callbridge jitsi web",
     ),
-    ("Cluster and storage", "cluster store erasure abuse"),
+    ("Cluster and storage", "cluster acme store erasure abuse"),
     ("Backup and migration", "backup restore rescue data import"),
     ("Troubleshooting", "status doctor support-bundle"),
     ("Local node", "listen certs enable disable reload reset"),
@@ -97,6 +97,7 @@ xmpp doctor                         # Diagnose problems";
 const EXAMPLES: &str = "\
 xmpp init example.test
 xmpp init example.test --certificate-file chain.pem --key-file key.pem
+xmpp init example.test --acme
 xmpp invite --valid-for 10m
 xmpp invite --revoke
 xmpp join --invitation-file invitation.txt
@@ -142,6 +143,9 @@ xmpp cluster status -o wide
 xmpp cluster join xmpp1.example.test
 xmpp cluster remove xmpp3
 xmpp cluster level raise
+xmpp acme enable
+xmpp acme enable --exclude conference.example.test
+xmpp acme show
 xmpp store show
 xmpp store move postgresql --url-file url.txt
 xmpp erasure list

@@ -20,6 +20,7 @@ pub mod pki;
 mod prompt;
 
 mod abuse;
+mod acme;
 mod backup;
 mod callbridge;
 mod chat;
@@ -70,6 +71,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::dns_name;
 
 use self::abuse::AbuseCommand;
+use self::acme::AcmeCommand;
 use self::backup::BackupCommand;
 use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
@@ -138,6 +140,9 @@ enum Command {
     Listen(ListenCommand),
     /// Set the node's TLS key and certificate.
     Certs(CertsCommand),
+    /// Get and renew certificates from a public CA, such as Let's Encrypt.
+    #[command(subcommand)]
+    Acme(AcmeCommand),
     /// Check the configuration and start the node.
     Enable,
     /// Stop the node.
@@ -316,6 +321,7 @@ impl Cli {
             Command::Domain(command) => command.execute(target, output).await,
             Command::Listen(command) => command.execute(&home("spec.expose")?, output),
             Command::Certs(command) => command.execute(&home("spec.tls")?, output),
+            Command::Acme(command) => command.execute(&target.client()?, output).await,
             Command::Enable => enable::enable(&home("spec.hibernated")?, output).await,
             Command::Disable => enable::disable(&home("spec.hibernated")?, output).await,
             Command::Reset(command) => command.execute(&home("spec.replicas")?, output).await,

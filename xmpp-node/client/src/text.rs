@@ -1,5 +1,6 @@
 //! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
 
+mod acme;
 mod capacity;
 mod duration;
 mod store;
@@ -127,6 +128,9 @@ pub fn node_status(status: &NodeStatus) -> String {
             label,
             format!("serial {}, until {}", known.serial, known.not_after.shown()),
         );
+    }
+    for name in status.acme.iter().flat_map(|it| &it.names) {
+        row("ACME certificate", acme::name_text(name));
     }
     for peer in &status.peers {
         row("Peer", peer_text(peer));

@@ -47,6 +47,7 @@ modules! {
     origins::Origins(Command),
     incarnation::Incarnations(Command),
     web_accounts::WebAccounts(Command),
+    acme::Acme(Command),
     disabled_chat::DisabledChat,
     sizing::Sizing,
     shares::Shares,

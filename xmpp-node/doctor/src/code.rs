@@ -54,6 +54,8 @@ codes! {
     WrongName = "wrong_name", "A certificate is not valid for the name that its peers check.";
     CertificateExpiry = "certificate_expiry", "A certificate has expired or expires within three weeks.";
     CertificateNotYetValid = "certificate_not_yet_valid", "A certificate is not valid yet, or the clock is wrong.";
+    AcmeFails = "acme_fails", "The cluster cannot get or renew the certificate of a name by ACME.";
+    AcmePortClosed = "acme_port_closed", "A node cannot open the port on which it answers ACME challenges.";
     ChainOrder = "chain_order", "A certificate chain is out of order.";
     ChainIncomplete = "chain_incomplete", "A certificate chain is incomplete: the issuer of its last certificate is missing.";
     Untrusted = "untrusted", "A certificate lists a trusted CA as its issuer but fails verification against that CA.";

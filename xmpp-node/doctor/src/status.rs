@@ -1,5 +1,6 @@
 //! Findings from the status of a single node.
 
+mod acme;
 mod bridges;
 mod capacity;
 mod clients;
@@ -35,6 +36,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(clients::findings(status));
     found.extend(domains::keys(status));
     found.extend(domains::certificates(status));
+    found.extend(acme::findings(status, now));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
     found.extend(jitsi::findings(status));

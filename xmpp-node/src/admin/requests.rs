@@ -5,6 +5,7 @@
 //!
 //! Length: one `match` leads each request to what fulfils it.
 
+mod acme;
 mod bridges;
 mod chat;
 mod cluster;
@@ -170,6 +171,8 @@ impl Node {
             TryDirectory(wanted) => self.try_directory(*wanted).await?,
             Invite(wanted) => self.invite(*wanted).await?,
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
+            SetAcme(wanted) => self.set_acme(*wanted).await?,
+            ShowAcme {} => self.acme_state(),
             PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
             RemoveWebAccount { name } => self.remove_web_account(name).await?,
             ListWebAccounts {} => self.list_web_accounts(),

@@ -4,6 +4,8 @@
 //! after each change. The first domain has the settings of the node's file, unless the state has some. Even then, anonymous
 //! login and its tokens stay with the file until a request names them.
 
+pub(crate) mod certificates;
+
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
@@ -36,6 +38,7 @@ pub struct Domains {
     sealing: Arc<ArcSwapOption<SealingKey>>,
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
+    certificates: certificates::Opened,
 }
 
 /// One domain.
@@ -81,6 +84,7 @@ impl Domains {
             max_users: MaxUsers(max_users),
             sealing,
             opened: Mutex::default(),
+            certificates: certificates::Opened::default(),
         }
     }
 
@@ -256,7 +260,11 @@ impl Served {
             tokens: self.tokens.as_ref().map(|it| it.origin()),
             keys_fault: self.tokens.as_ref().and_then(|it| it.fault()),
             certificate_expires: self.certificate.as_ref().map(|(_, expires)| *expires),
-            lacks_certificate: self.certificate.is_none() && of_node.valid_for(name).is_none(),
+            lacks_certificate: self.certificate.is_none()
+                && of_node.valid_for(name).is_none()
+                && xmpp_core::modules::acme::state(router)
+                    .certificate(name, Timestamp::now().unix_ms())
+                    .is_none(),
             relays: relays.len() as u32,
             resources: *resources,
         }

@@ -297,6 +297,7 @@ impl Node {
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),
+            acme: self.acme_status(),
             federation: None,
         }
     }

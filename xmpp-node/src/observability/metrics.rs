@@ -6,6 +6,7 @@
 //!
 //! Length: one field for each metric.
 
+mod acme;
 mod capacity;
 mod directory;
 mod health;
@@ -107,6 +108,7 @@ pub struct Metrics {
     health: HealthMetrics,
     capacities: capacity::CapacityMetrics,
     jitsi: JitsiMetrics,
+    acme: acme::AcmeMetrics,
     directories: DirectoryMetrics,
     pub(crate) upload: upload::UploadMetrics,
     pub(crate) store: store::StoreMetrics,
@@ -202,6 +204,7 @@ impl Metrics {
             health: HealthMetrics::default(),
             capacities: capacity::CapacityMetrics::default(),
             jitsi: JitsiMetrics::default(),
+            acme: acme::AcmeMetrics::default(),
             directories: DirectoryMetrics::default(),
             upload: upload::UploadMetrics::default(),
             store: store::StoreMetrics::default(),
@@ -243,6 +246,7 @@ impl Metrics {
         self.store.observe(status);
         self.capacities.observe(&status.capacities);
         self.jitsi.observe(status.jitsi.as_ref());
+        self.acme.observe(status.acme.as_ref());
         self.directories.observe(&status.domains);
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);

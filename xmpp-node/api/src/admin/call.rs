@@ -15,7 +15,7 @@
 use std::collections::BTreeSet;
 
 use super::RequiredRole::{Admin, Backup, Reader};
-use super::check::{abuse, chat, domains, *};
+use super::check::{abuse, acme, chat, domains, *};
 use super::*;
 use crate::address::HostPort;
 use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
@@ -634,6 +634,13 @@ declare::requests! {
         domain: Option<String>,
     } -> Box<Settings>,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [domain.as_ref()?], change: [];
+    /// Replaces the ACME settings, and retries all failing names. Returns before certificates are issued.
+    "set_acme" SetAcme(body: Box<Acme>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [acme::check(body)], object: [body.directory],
+        change: [format!("enabled={} terms_accepted={}", body.enabled, body.terms_accepted)];
+    /// Shows the ACME settings, and the certificate or the failure of each name.
+    "show_acme" ShowAcme {} -> Box<AcmeState>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Adds or changes a web account on all members, and ends the account's sessions.
     "put_web_account" PutWebAccount {
         /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.

@@ -1,6 +1,7 @@
 //! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
 
 pub(super) mod abuse;
+pub(super) mod acme;
 pub(super) mod chat;
 pub(super) mod domains;
 pub(super) mod invitations;

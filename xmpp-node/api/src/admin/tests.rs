@@ -227,6 +227,8 @@ fn the_tag_of_every_request_is_its_name() {
         Request::TryDirectory(Box::default()),
         Request::Invite(Box::default()),
         Request::RevealSettings { domain: None },
+        Request::SetAcme(Box::default()),
+        Request::ShowAcme {},
         Request::PutWebAccount {
             name: name(),
             password: None,

@@ -11,7 +11,7 @@ use xmpp_node::settings::PASSWORDS;
 use xmpp_node::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_node::tls::{self, ComponentFiles};
 use xmpp_node_api::admin::{
-    Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
+    AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
@@ -25,7 +25,7 @@ use super::{Credentials, Host, Options, failed, invite, occupied, ports, unfinis
 use crate::backup::restore::begun;
 use crate::home::Home;
 use crate::home::cluster_file::Unfinished;
-use crate::{Answer, Failure, Output, cluster, enable, prompt, typed_name};
+use crate::{Answer, Failure, Output, acme, cluster, enable, prompt, typed_name};
 
 /// Arguments of `xmpp init`.
 #[derive(Debug, Args)]
@@ -43,6 +43,8 @@ pub(crate) struct InitCommand {
     /// PEM file with the private key for --certificate-file.
     #[arg(long, value_name = "FILE", requires = "certificate_file")]
     key_file: Option<PathBuf>,
+    #[command(flatten)]
+    public_certificates: acme::InitOptions,
     /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
@@ -76,6 +78,8 @@ struct Cluster {
     invitation: Invitation,
     #[serde(flatten)]
     records: Records,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    acme: Option<AcmeStatus>,
 }
 
 impl InitCommand {
@@ -153,6 +157,7 @@ impl InitCommand {
                 keep: Vec::new(),
             });
         }
+        requests.extend(self.public_certificates.request()?);
         Ok(requests)
     }
 }
@@ -229,6 +234,7 @@ async fn begin(
         cluster_id,
         invitation: invite::ask(client, Invite::default()).await?,
         records: Records::of(client).await?,
+        acme: client.status().await?.acme,
     })
 }
 
@@ -243,7 +249,8 @@ impl Made {
                 "Success: {node} is running and empty; next, run `xmpp restore <place>`, then `xmpp invite`\n\n"
             ),
         };
-        let who = match has_certificate {
+        let acme = self.cluster.as_ref().and_then(|it| it.acme.as_ref());
+        let who = match has_certificate || acme.is_some() {
             true => "Bridges",
             false => "Clients and bridges",
         };
@@ -273,6 +280,9 @@ impl Made {
                 invite::text(&it.invitation),
                 it.records.text()
             );
+        }
+        if let Some(status) = acme {
+            let _ = write!(text, "\n{}", acme::announcement(status, domain));
         }
         text
     }

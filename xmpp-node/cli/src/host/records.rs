@@ -3,6 +3,8 @@
 //! A node knows all of its own ports, but only one of each other member. So it takes the others to differ from its own by as much
 //! as that one, as they do with `--port-offset`.
 
+mod acme;
+
 use std::net::{IpAddr, SocketAddr};
 
 use serde::Serialize;
@@ -77,7 +79,9 @@ impl Records {
             browsers: browsers.and_then(|(host, at)| (Some(at) == websocket).then_some(host)),
         };
         let own = serves.client.unwrap_or(serves.component).port();
-        Ok(Self::new(&served, &members(&status, own)))
+        let members = members(&status, own);
+        let domains = [&[served.domain], &served.further[..]].concat();
+        Ok(Self::new(&served, &members).with_acme(status.acme.as_ref(), &domains, &members))
     }
 
     fn new(served: &Served<'_>, members: &[Member<'_>]) -> Self {

@@ -118,15 +118,25 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
 }
 
 /// Every chain with its port and the result of the check against the trusted CAs. Guessed ports are left out, since
-/// they may belong to other software.
+/// they may belong to other software. So are certificates from ACME, whose CA is not the one that bridges trust, and whose
+/// renewal the status reports.
 pub(super) fn shown(
     facts: &Facts,
 ) -> impl Iterator<Item = (&Port, &[Certificate], Option<&Result<(), Distrust>>)> {
     let named = facts.ports.iter().filter(|port| !port.of.is_empty());
     named.filter_map(|port| match &port.reach {
+        Reach::Served { chain, .. } if chain.first().is_some_and(|it| is_from_acme(facts, it)) => {
+            None
+        }
         Reach::Served { chain, trust } => Some((port, chain.as_slice(), trust.as_ref())),
         Reach::Closed(_) | Reach::Odd(_) => None,
     })
+}
+
+fn is_from_acme(facts: &Facts, leaf: &Certificate) -> bool {
+    let all = facts.statuses().filter_map(|it| it.acme.as_ref());
+    let mut names = all.flat_map(|it| &it.names);
+    names.any(|it| it.expires == Some(leaf.not_after) && leaf.covers(&it.name))
 }
 
 fn of_port(

@@ -12,10 +12,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 use tracing::debug;
+use xmpp_core::jid::Jid;
 use xmpp_core::scram::Channel;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Listening, Port, Shared, protocols};
+use crate::auth::domains::Domains;
 use crate::connection::{self, Identification, StreamContext, Welcome};
 use crate::ports::http::{self, Browser};
 use crate::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
@@ -223,7 +225,7 @@ async fn negotiate(
         socket.readable().await.ok()?;
     }
     let has_choice =
-        !matches!(port, Port::Component(_)) && !context.applied.router().domains().is_empty();
+        !matches!(port, Port::Component(_)) && Domains::has_certificates(&context.applied.router());
     let (acceptor, context) = (acceptor.clone(), Arc::clone(context));
     let accept = async move |socket| {
         if !has_choice {
@@ -231,10 +233,12 @@ async fn negotiate(
         }
         let begun = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
         let indicated = begun.client_hello().server_name().map(str::to_owned);
-        let served = context
-            .domains
-            .asked_for(&context.applied.router(), domain.or(indicated).as_deref());
-        let shown = served.and_then(|it| Some(Arc::clone(&it.certificate.as_ref()?.0)));
+        let name = domain.or(indicated).and_then(|it| Jid::parse(&it).ok());
+        let shown = name.and_then(|it| {
+            context
+                .domains
+                .certificate(&context.applied.router(), it.as_str())
+        });
         let config = shown.as_ref().map_or_else(
             || Arc::clone(acceptor.config()),
             |it| it.instead(acceptor.config()),

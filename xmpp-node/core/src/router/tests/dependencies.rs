@@ -15,6 +15,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("extdisco", ""),
     ("contact_addresses", ""),
     ("web_accounts", ""),
+    ("acme", ""),
     ("disabled_chat", ""),
     ("sizing", ""),
     ("private_xml", ""),

@@ -3,9 +3,9 @@
 use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
 use crate::jid::BareJid;
-use crate::modules::{disabled_chat, incarnation, muc, web_accounts};
+use crate::modules::{acme, disabled_chat, incarnation, muc, web_accounts};
 
-/// Chat was disabled once, a web account and a user were removed, and Ann is not the first of her name.
+/// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not the first of her name.
 pub(super) fn use_administration(place: &mut Place) {
     let selection = disabled_chat::Selection {
         pep: true,
@@ -13,6 +13,11 @@ pub(super) fn use_administration(place: &mut Place) {
     };
     for command in [
         selection.into(),
+        acme::Command::Configure {
+            settings: Box::default(),
+            account_key: Vec::new(),
+        }
+        .into(),
         web_accounts::Command::Remove("admin".to_owned()).into(),
         accounts::admit("gone", None, "s"),
         Command::RemoveUser { name: "gone" },

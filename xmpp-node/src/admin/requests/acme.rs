@@ -1,0 +1,50 @@
+//! The request `set_acme`.
+
+use xmpp_core::modules::acme::{Command, Settings};
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
+use xmpp_node_api::dns_name;
+
+use super::bridges::not_initialized;
+use crate::node::Node;
+use crate::node::acme::new_account_key;
+use crate::runtime::managed;
+
+impl Node {
+    pub(super) async fn set_acme(&self, wanted: Acme) -> Result<(), AdminError> {
+        if wanted.enabled && !managed::resource().is_empty() {
+            let text = "enabled: ACME is not available on Kubernetes";
+            return Err(AdminError::new(ErrorCode::Forbidden, text)
+                .with_fix("set a cert-manager issuer in spec.tls"));
+        }
+        if let Some(Err(fault)) =
+            (wanted.ca.as_ref()).map(|it| xmpp_files::pem::certificates(it.as_bytes()))
+        {
+            return Err(AdminError::new(ErrorCode::Invalid, format!("ca: {fault}")));
+        }
+        let sealing = self.streams.sealing.load_full();
+        let sealing = sealing.ok_or_else(not_initialized)?;
+        let account_key = new_account_key(&sealing)
+            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+        let settings = Box::new(Settings {
+            enabled: wanted.enabled,
+            directory: wanted.directory,
+            terms_accepted: wanted.terms_accepted,
+            email: wanted.email,
+            ca: wanted.ca,
+            port: wanted.port,
+            skip_check: wanted.skip_check,
+            exclude: wanted
+                .exclude
+                .iter()
+                .map(|it| dns_name::normal(it))
+                .collect(),
+        });
+        let command = Command::Configure {
+            settings,
+            account_key,
+        };
+        let done = self.configure_at_level(&command.into(), Level::V0_4).await;
+        done.map_err(|error| self.level_failure(error, Level::V0_4))
+    }
+}

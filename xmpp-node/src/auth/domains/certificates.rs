@@ -1,0 +1,81 @@
+//! Chooses the certificate for a local name: that of the domain's settings, or else the one from ACME.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+use secrecy::ExposeSecret as _;
+use xmpp_core::modules::acme;
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{Certificate, Secret};
+use xmpp_node_api::time::Timestamp;
+
+use super::Domains;
+use crate::runtime::lock;
+use crate::security::sealing::SealingKey;
+use crate::security::tls::Shown;
+
+/// The certificates from ACME that were opened, by name, each with the sealed key from which it came.
+#[derive(Debug, Default)]
+pub(super) struct Opened(Mutex<HashMap<String, (Vec<u8>, Arc<Shown>)>>);
+
+impl Domains {
+    /// Whether [`Self::certificate`] may have a result for any name.
+    pub(crate) fn has_certificates(router: &Router) -> bool {
+        !router.domains().is_empty() || acme::state(router).settings.enabled
+    }
+
+    /// The certificate for a domain, a room service or the public host name; `None` if the name has none of its own. One from ACME
+    /// replaces that of a domain's settings only after that has expired.
+    pub(crate) fn certificate(&self, router: &Router, name: &str) -> Option<Arc<Shown>> {
+        let now = Timestamp::now();
+        match self.get(router, name).and_then(|it| it.certificate.clone()) {
+            Some((shown, expires)) if now < expires => Some(shown),
+            expired => self
+                .certificate_by_acme(router, name, now)
+                .or_else(|| Some(expired?.0)),
+        }
+    }
+
+    fn certificate_by_acme(
+        &self,
+        router: &Router,
+        name: &str,
+        now: Timestamp,
+    ) -> Option<Arc<Shown>> {
+        let state = acme::state(router);
+        let issued = state.certificate(name, now.unix_ms())?;
+        let mut opened = lock(&self.certificates.0);
+        if let Some((_, shown)) = opened.get(name).filter(|(key, _)| *key == issued.key) {
+            return Some(Arc::clone(shown));
+        }
+        let sealing = self.sealing.load_full()?;
+        let shown = open(&sealing, name, &issued.chain, &issued.key).inspect_err(
+            |error| tracing::warn!(name, %error, "cannot use a certificate from ACME"),
+        );
+        let shown = Arc::new(shown.ok()?);
+        opened.retain(|name, _| state.names.contains_key(name));
+        opened.insert(name.to_owned(), (issued.key.clone(), Arc::clone(&shown)));
+        Some(shown)
+    }
+}
+
+/// Checks that a chain from ACME belongs to the sealed key and is valid for the name.
+pub(crate) fn open(
+    sealing: &SealingKey,
+    name: &str,
+    chain: &str,
+    key: &[u8],
+) -> anyhow::Result<Shown> {
+    let key = sealing.open(&key_label(name), key)?;
+    let certificate = Certificate {
+        chain: chain.to_owned(),
+        key: Secret::new(str::from_utf8(key.expose_secret())?.to_owned()),
+    };
+    let opened = Shown::of_domain(name, &certificate);
+    Ok(opened.map_err(|fault| anyhow::anyhow!("{fault}"))?.0)
+}
+
+/// What is authenticated with the sealed key of a name.
+pub(crate) fn key_label(name: &str) -> String {
+    format!("ACME key of {name}")
+}

@@ -1,0 +1,134 @@
+//! Certificates from a public CA by ACME (RFC 8555), with HTTP-01 challenges.
+//!
+//! Each name has its own certificate, order and back-off, so a name that fails neither delays nor endangers another. While ACME
+//! is enabled, every member answers challenges (`port`), and the leader follows `plan` for each name (`orders`). The state is in
+//! [`xmpp_core::modules::acme`], from which [`crate::auth::domains`] takes the certificates for each handshake.
+
+mod ca;
+mod check;
+mod orders;
+mod plan;
+mod port;
+mod status;
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+use xmpp_core::modules::{acme, erasure, invitations, jitsi, upload};
+use xmpp_core::router::Router;
+
+pub(crate) use self::ca::new_account_key;
+pub(crate) use self::port::PortErrors;
+use super::Node;
+
+/// The minimum interval between checks for changed settings.
+const PERIOD: Duration = Duration::from_millis(500);
+
+/// A task that runs as long as its key stays the same.
+type Kept<K> = Option<(K, AbortOnDropHandle<()>)>;
+
+impl Node {
+    /// Starts and stops the port and the orders. It rests while the log does not grow.
+    pub(crate) async fn follow_acme(self: Arc<Self>) {
+        let mut applied = self.streams.applied.index();
+        let mut leadership = self.consensus.leadership();
+        let (mut listening, mut ordering) = (None, None);
+        loop {
+            let enabled = {
+                let router = self.streams.applied.router();
+                let state = acme::state(&router);
+                let settings = &state.settings;
+                settings
+                    .enabled
+                    .then_some((settings.port, state.generation))
+            };
+            let now = *leadership.borrow_and_update();
+            let leads = now.leader == Some(self.consensus.local.id);
+            keep(&mut listening, enabled.map(|it| it.0), |port| {
+                port::serve(Arc::clone(&self), port)
+            });
+            let key = enabled.filter(|_| leads).map(|it| (it.1, now.term));
+            keep(&mut ordering, key, |_| orders::run(Arc::clone(&self)));
+            sleep(PERIOD).await;
+            // The senders live as long as the node.
+            tokio::select! {
+                _ = applied.changed() => {}
+                _ = leadership.changed() => {}
+            }
+        }
+    }
+
+    /// The names that need a certificate. Guests connect through the public host name, and Jitsi's programs trust the cluster's CA.
+    fn acme_names(&self, router: &Router) -> BTreeSet<String> {
+        let domains = [&self.settings.domain].into_iter();
+        let domains = domains.chain(router.domains().keys()).filter(|name| {
+            let served = self.streams.domains.get(router, name);
+            served.is_some_and(|it| it.settings.passwords || it.directory.is_some())
+        });
+        let services = router.room_services().map(|it| &it.domain);
+        let services = services.filter(|it| !erasure::is_suspended(router, it));
+        let served = domains
+            .chain(services)
+            .filter(|it| !is_of_jitsi(router, it));
+        let excluded = &acme::state(router).settings.exclude;
+        let all = served.cloned().chain(public_hosts(router));
+        all.filter(|it| !excluded.contains(it)).collect()
+    }
+}
+
+fn keep<K: Copy + PartialEq, F: Future<Output = ()> + Send + 'static>(
+    kept: &mut Kept<K>,
+    key: Option<K>,
+    task: impl FnOnce(K) -> F,
+) {
+    if kept.as_ref().map(|it| it.0) != key {
+        *kept = key.map(|key| (key, AbortOnDropHandle::new(tokio::spawn(task(key)))));
+    }
+}
+
+fn is_of_jitsi(router: &Router, name: &str) -> bool {
+    jitsi::site(router).is_some_and(|site| {
+        let below = name.strip_suffix(&site.domain);
+        let of_focus = site.focus.split_once('@').is_some_and(|it| it.1 == name);
+        below.is_some_and(|it| it.is_empty() || it.ends_with('.'))
+            || of_focus
+            || [&site.hidden, &site.conferences, &site.breweries]
+                .iter()
+                .any(|it| *it == name)
+    })
+}
+
+/// The hosts in the URLs for files and for invitations.
+fn public_hosts(router: &Router) -> impl Iterator<Item = String> {
+    let for_files = upload::uploads(router).settings().map(|it| it.url.as_str());
+    let urls = [for_files, invitations::table(router).url.as_deref()];
+    urls.into_iter().flatten().filter_map(https_host)
+}
+
+fn https_host(url: &str) -> Option<String> {
+    let host = url.strip_prefix("https://")?.split(['/', ':']).next()?;
+    let is_name = !host.starts_with('[') && host.parse::<IpAddr>().is_err();
+    is_name.then(|| host.to_ascii_lowercase())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::https_host;
+
+    #[test]
+    fn only_a_name_in_an_https_url_needs_a_certificate() {
+        for (url, expected) in [
+            ("https://chat.a.test:5443/files", Some("chat.a.test")),
+            ("https://a.test", Some("a.test")),
+            ("https://192.0.2.1:5443", None),
+            ("https://[2001:db8::1]:5443", None),
+            ("http://a.test", None),
+        ] {
+            assert_eq!(https_host(url).as_deref(), expected, "{url}");
+        }
+    }
+}
