@@ -69,33 +69,50 @@ def made(name, sources, make):
     return place
 
 
-def debian_source(package, version, without):
-    """The files of a source package of Debian, as its author made them, but for one directory.
-
-    The archives are those that this system knows already, asked for sources in directories of their own.
-    """
+def apt(place, rewrite):
+    """An `apt-get` command with its own state in `place`, for this system's archives of Debian, whose lists `rewrite` changes."""
     need("apt-get")
+    release = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    (place / "parts").mkdir(parents=True)
+    (place / "lists/partial").mkdir(parents=True)
+    etc = Path("/etc/apt")
+    for path in [etc / "sources.list", *(etc / "sources.list.d").glob("*")]:
+        text = path.read_text() if path.is_file() else ""
+        if re.search(rf"\s{release}\s", text):
+            (place / "parts" / path.name).write_text(rewrite(text))
+    state = ["Dir::Etc::sourcelist=/dev/null", f"Dir::Etc::sourceparts={place / 'parts'}", f"Dir::State::lists={place / 'lists'}"]
+    state += [f"Dir::Cache={place}", "APT::Sandbox::User=root"]
+    command = ["apt-get", "-qq", *(part for option in state for part in ("-o", option))]
+    run(*command, "update", tries=3)
+    return command
+
+
+def debian_source(package, version, without):
+    """The files of a source package of Debian, as its author made them, but for one directory."""
+
+    def make(place):
+        command = apt(place / "apt", lambda text: re.sub(r"^(Types: )?deb\b", r"\1deb-src", text, flags=re.MULTILINE))
+        run(*command, "source", "--download-only", "--tar-only", "--only-source", package, cwd=place, tries=3)
+        (archive,) = place.glob(f"{package}_{version}*.orig.tar.*")
+        run("tar", "--extract", "--exclude", without, "--file", archive, cwd=place)
+        shutil.rmtree(place / "apt")
+
+    return made(f"{package}-{version}", [], make)
+
+
+def backports():
+    """A directory with the files of Prosody and ejabberd from Debian's backports, and of the newer libraries that they need."""
     release = platform.freedesktop_os_release()["VERSION_CODENAME"]
 
     def make(place):
-        apt = place / "apt"
-        (apt / "parts").mkdir(parents=True)
-        (apt / "lists/partial").mkdir(parents=True)
-        etc = Path("/etc/apt")
-        for path in [etc / "sources.list", *(etc / "sources.list.d").glob("*")]:
-            text = path.read_text() if path.is_file() else ""
-            if re.search(rf"\s{release}\s", text):
-                (apt / "parts" / path.name).write_text(re.sub(r"^(Types: )?deb\b", r"\1deb-src", text, flags=re.MULTILINE))
-        state = ["Dir::Etc::sourcelist=/dev/null", f"Dir::Etc::sourceparts={apt / 'parts'}", f"Dir::State::lists={apt / 'lists'}"]
-        state += [f"Dir::Cache={apt}", "APT::Sandbox::User=root"]
-        options = [part for option in state for part in ("-o", option)]
-        run("apt-get", "-qq", *options, "update", tries=3)
-        run("apt-get", "-qq", *options, "source", "--download-only", "--tar-only", "--only-source", package, cwd=place, tries=3)
-        (archive,) = place.glob(f"{package}_{version}*.orig.tar.*")
-        run("tar", "--extract", "--exclude", without, "--file", archive, cwd=place)
-        shutil.rmtree(apt)
+        command = apt(place / "apt", lambda text: text.replace(f"{release}-updates", f"{release}-backports"))
+        wanted = [f"{package}/{release}-backports" for package in ("prosody", "ejabberd")]
+        run(*command, "install", "--yes", "--download-only", "--no-install-recommends", "-t", f"{release}-backports", *wanted, tries=3)
+        for package in (place / "apt/archives").glob("*.deb"):
+            run("dpkg", "--extract", package, place)
+        shutil.rmtree(place / "apt")
 
-    return made(f"{package}-{version}", [], make)
+    return made(f"{release}-backports", [], make)
 
 
 def npm(folder):

@@ -74,6 +74,9 @@ JUDGES = {
     "strophe.js and Converse.js by BOSH": (lambda: "", "JavaScript", "a chat room behind a round-robin proxy, while each node is killed in turn"),
     "inspect-jitsi": (lambda: python("inspect-jitsi"), "Python", "joining a conference as a guest and counting its participants"),
     "websockets": (lambda: python("websockets"), "Python", "fragmented messages, invalid frames, ping floods and idle connections"),
+    "Prosody and ejabberd": (
+        lambda: f"{debian('prosody')} and {debian('ejabberd')}", "Lua, Erlang", "federation in both directions, with cut links and failing nodes"
+    ),
     "OpenLDAP": (lambda: debian("slapd"), "C", "password verification and groups, including LDAP crashes and hangs during logins"),
     "Samba": (lambda: debian("samba").split(":")[-1], "C", "Active Directory: nested, primary and large groups, certificates, and a silent domain controller"),
     "oidc-provider": (lambda: npm("oidc-provider", "oidc"), "JavaScript", "OpenID Connect tokens, key rotation and a provider outage"),

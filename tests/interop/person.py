@@ -38,7 +38,10 @@ async def connect(internet: Internet, host: Host, port: int, **tls: object) -> t
 
 
 class Person(Stream):
-    """An available resource with XEP-0198. What arrives while it waits for something else stays in `inbox`."""
+    """An available resource with XEP-0198. What arrives while it waits for something else stays in `inbox`.
+
+    While it waits, it answers the requests whose payloads have their tags in `answers`.
+    """
 
     @classmethod
     async def new(cls, site: Site, name: str = "", domain: str = "", **options: object) -> "Person":
@@ -48,14 +51,14 @@ class Person(Stream):
         return await cls.log_in(site, f"{name}@{domain}", **options)
 
     @classmethod
-    async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None, presence: str = "") -> "Person":
+    async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None) -> "Person":
         name, _, domain = bare.partition("@")
         context = trusting(site.internet.ca)
         if domain != site.domain:
             # Tests give further domains bad certificates.
             context.check_hostname, context.verify_mode = False, 0
         self = cls(*await connect(site.internet, at or site.hosts[-1], CLIENTS, ssl=context, server_hostname=domain), obedient=True)
-        self.site, self.domain, self.bare, self.inbox, self.ids = site, domain, bare, [], count()
+        self.site, self.domain, self.bare, self.inbox, self.ids, self.answers = site, domain, bare, [], count(), {}
         self.listen()
         await self.begin()
         success = await self.scram(name, PASSWORD)
@@ -64,7 +67,7 @@ class Person(Stream):
         await self.bind(resource)
         await self.enable()
         await self.get("<query xmlns='jabber:iq:roster'/>")
-        self.send(f"<presence>{presence}</presence>")
+        self.send("<presence/>")
         await self.presence_of(self.jid)
         return self
 
@@ -81,7 +84,10 @@ class Person(Stream):
         try:
             async with asyncio.timeout(within):
                 while not fits(stanza := await self.next(None)):
-                    self.inbox.append(stanza)
+                    if stanza.get("type") == "get" and stanza[0].tag in self.answers:
+                        self.reply(stanza, self.answers[stanza[0].tag])
+                    else:
+                        self.inbox.append(stanza)
         except TimeoutError:
             raise AssertionError(f"{self.jid} got no {kind} with {path} within {within} s, but:\n{shown(*self.inbox[-12:])}") from None
         return stanza
@@ -115,7 +121,7 @@ class Person(Stream):
         return await self.get(f"<ping xmlns='{PING}'/>", to)
 
     def reply(self, request: Element, payload: str = "") -> None:
-        self.send(f"<iq type='result' id='{request.get('id')}' to='{request.get('from')}'>{payload}</iq>")
+        self.send(f"<iq type='result' id='{request.get('id')}' to='{request.get('from', self.bare)}'>{payload}</iq>")
 
     def write(self, to: str, body: object, kind: str = "chat", more: str = "") -> str:
         """Sends a message, and returns its ID."""

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -92,9 +93,8 @@ class Ours(Site):
 
     def whole(self) -> None:
         """Starts the nodes that are down, and waits until all are ready."""
-        for host in self.hosts:
-            if host in self.down:
-                wait_until(lambda: self.text("enable", on=host) is not None, f"{host.name} starts")
+        with ThreadPoolExecutor() as threads:
+            list(threads.map(lambda host: wait_until(lambda: self.text("enable", on=host) is not None, f"{host.name} starts"), self.down))
         self.down.clear()
         for host in self.hosts:
             wait_until(lambda: self.text("status", on=host), f"{host.name} is ready")

@@ -121,11 +121,14 @@ class Stream:
 
     async def begin(self, more=""):
         """Opens the stream, or opens it anew, and returns its features."""
+        self.is_client = True
+        self.restart(client_header(self.domain, more))
+        return await self.next()
+
+    def restart(self, opening):
         self.parser, self.depth, self.root = ET.XMLPullParser(("start", "end")), 0, None
         self.header = asyncio.get_running_loop().create_future()
-        self.is_client = True
-        self.send(client_header(self.domain, more))
-        return await self.next()
+        self.send(opening)
 
     def auth(self, mechanism, text):
         self.send(f"<auth xmlns='{SASL}' mechanism='{mechanism}'>{encoded(text)}</auth>")

@@ -1,0 +1,213 @@
+"""No acknowledged message for another server is lost, bounced or reordered when links and nodes fail, and no server delays another."""
+
+import asyncio
+import signal
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager
+
+import pytest
+
+from federated import RELEASES, Remote, World, enter, new_room, world_of
+from hosts import Host
+from person import PATIENCE, Person, new_name, shown
+from sites import S2S
+
+pytestmark = pytest.mark.judge("Prosody and ejabberd")
+
+MESSAGES = 2000
+REMOTES = ["prosody", "ejabberd", "twin"]
+
+
+@pytest.fixture(scope="module", params=RELEASES)
+def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+    with world_of(tmp_path_factory, request.param, twin_size=3) as made:
+        yield made
+
+
+@pytest.fixture
+def world(shared_world: World) -> Iterator[World]:
+    yield shared_world
+    if shared_world.ours.down:
+        shared_world.ours.whole()
+
+
+class Flow:
+    """Numbered messages from one person to another. `arrived` has the first copy of each."""
+
+    def __init__(self, sender: Person, recipient: Person, count: int) -> None:
+        self.sender, self.recipient, self.count = sender, recipient, count
+        self.arrived, self.duplicates, self.is_running = {}, 0, asyncio.Event()
+
+    def __str__(self) -> str:
+        return f"{self.sender.domain} to {self.recipient.domain}: {len(self.arrived)} of {self.count}, {self.duplicates} duplicates"
+
+    async def send(self, seconds: float) -> None:
+        """Returns when the sender's server has acknowledged all."""
+        for number in range(self.count):
+            self.sender.write(self.recipient.jid, number)
+            if number % 10 == 9:
+                await asyncio.sleep(10 * seconds / self.count)
+        await self.sender.ping(self.sender.domain)
+
+    async def receive(self, within: float) -> None:
+        while self.count - 1 not in self.arrived:
+            try:
+                message = await self.recipient.expect(f".[@from='{self.sender.jid}']", "message", within)
+            except AssertionError:
+                raise AssertionError(f"{self}; the sender has:\n{shown(*await self.errors())}") from None
+            number = int(message.findtext("{*}body"))
+            self.duplicates += number in self.arrived
+            self.arrived[number] = None
+            if len(self.arrived) > self.count // 8:
+                self.is_running.set()
+
+    async def errors(self) -> list:
+        await self.sender.ping(self.sender.domain)
+        return [stanza for stanza in self.sender.inbox if stanza.get("type") == "error"][:3]
+
+    async def check(self) -> None:
+        print(self)
+        assert list(self.arrived) == list(range(self.count)), self
+        assert not (errors := await self.errors()), shown(*errors)
+
+
+async def flows_of(world: World, count: int, at: Host | None = None, inward: bool = True) -> list[Flow]:
+    """From our cluster to each other server, and from the twin to ours. Our users are at one host."""
+    ours, *remotes = await world.sites("ours", *REMOTES)
+    pairs = [(ours, remote) for remote in remotes] + [(world.twin, ours)] * inward
+
+    async def flow(pair: tuple) -> Flow:
+        name = new_name()
+        return Flow(*[await Person.new(site, name, at=at if site is ours else None) for site in pair], count)
+
+    return await asyncio.gather(*map(flow, pairs))
+
+
+async def carry(flows: list[Flow], seconds: float, fault: Callable[[], AbstractAsyncContextManager], within: float = PATIENCE) -> None:
+    """Sends for so long. The fault begins while messages are under way, and is left when all have arrived."""
+    async with asyncio.TaskGroup() as tasks:
+        running = [tasks.create_task(work) for flow in flows for work in (flow.send(seconds), flow.receive(within))]
+        for flow in flows:
+            await flow.is_running.wait()
+        async with fault():
+            await asyncio.wait(running)
+    for flow in flows:
+        await flow.check()
+
+
+@asynccontextmanager
+async def in_thread(fault: object) -> AsyncIterator[None]:
+    """Enters and leaves a context that blocks, while the clients keep running."""
+    with ExitStack() as stack:
+        await asyncio.to_thread(stack.enter_context, fault)
+        yield
+        await asyncio.to_thread(stack.close)
+
+
+@pytest.mark.parametrize(
+    ("seconds", "reset"),
+    [(3, True), pytest.param(3, False, marks=pytest.mark.slow), pytest.param(300, False, marks=[pytest.mark.slow, pytest.mark.ceiling(600)])],
+)
+async def test_nothing_is_lost_when_the_links_are_cut(world: World, seconds: int, reset: bool) -> None:
+    flows = await flows_of(world, MESSAGES)
+
+    @asynccontextmanager
+    async def cut() -> AsyncIterator[None]:
+        async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset)):
+            await asyncio.sleep(seconds)
+        yield
+
+    # After minutes, TCP may take two more for its next retransmission.
+    await carry(flows, seconds + 3, cut, within=2 * seconds + PATIENCE)
+    if (seconds, reset) == (3, False):
+        assert [flow.duplicates for flow in flows] == [0] * len(flows), "the connections have survived"
+
+
+async def reaches_us(world: World, at: Host) -> None:
+    """The peers lose or bounce what they send while they notice that a node has gone."""
+    ann = await Person.new(world.ours, at=at)
+    for bob in await world.namesakes("prosody", "ejabberd"):
+        async with asyncio.timeout(PATIENCE):
+            while not await ann.has(f".[@from='{bob.jid}']"):
+                bob.write(ann.jid, "anybody there?")
+                await asyncio.sleep(0.2)
+
+
+@pytest.mark.parametrize("count", [MESSAGES // 3 + 1, pytest.param(MESSAGES, marks=pytest.mark.slow)])
+async def test_nothing_is_lost_when_each_node_is_killed_in_turn(world: World, count: int) -> None:
+    (ours,) = await world.sites("ours")
+    for number, victim in enumerate(ours.hosts):
+        survivor = ours.hosts[number - 1]
+
+        @asynccontextmanager
+        async def killed() -> AsyncIterator[None]:
+            ours.kill(victim)
+            yield
+
+        await carry(await flows_of(world, count, survivor), count / 400, killed)
+        await reaches_us(world, survivor)
+        await asyncio.to_thread(ours.whole)
+
+
+@pytest.mark.parametrize(
+    ("count", "inward"),
+    # A remote server needs a minute to give up on a silent connection.
+    [(200, False), pytest.param(MESSAGES, True, marks=[pytest.mark.slow, pytest.mark.ceiling(600)])],
+)
+async def test_nothing_is_lost_when_each_node_is_silent_in_turn(world: World, count: int, inward: bool) -> None:
+    (ours,) = await world.sites("ours")
+    for number, victim in enumerate(ours.hosts):
+        flows = await flows_of(world, count, ours.hosts[number - 1], inward)
+        await carry(flows, 1 + count / 400, lambda: in_thread(world.internet.cut([victim])), within=4 * PATIENCE if inward else PATIENCE)
+        await asyncio.to_thread(ours.whole)
+
+
+async def test_what_waits_for_a_link_survives_the_death_of_all_nodes(world: World) -> None:
+    flows = await flows_of(world, 20, inward=False)
+    for flow in flows:
+        await flow.sender.tell(flow.recipient, "reached")
+    async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset=True)):
+        await asyncio.gather(*(flow.send(0) for flow in flows))
+        for host in world.ours.hosts:
+            world.ours.kill(host)
+    await asyncio.to_thread(world.ours.whole)
+    for flow in flows:
+        await flow.receive(PATIENCE)
+        assert list(flow.arrived) == list(range(20)), flow
+
+
+async def test_a_stalled_server_delays_neither_a_room_nor_other_links(world: World) -> None:
+    ann, bob, cat = await world.namesakes("ours", "prosody", "twin")
+    room = await new_room(ann)
+    for person, nick in (bob, "bob"), (cat, "cat"):
+        assert (await enter(person, room, nick)).get("type") is None
+    # Far more than the link may have in flight.
+    texts = [f"{number} {'x' * 30_000}" for number in range(100)]
+    world.prosody.process.send_signal(signal.SIGSTOP)
+    try:
+        for text in texts:
+            ann.write(room, text, "groupchat")
+        for text in texts:
+            await cat.read(text)
+        await ann.tell(cat, "meanwhile")
+        links = (await world.xmpp("federation", "links", "prosody.test"))["links"]
+        assert sum(link["queue"]["stanzas"] for link in links) >= len(texts), links
+    finally:
+        world.prosody.process.send_signal(signal.SIGCONT)
+    for text in texts:
+        await bob.read(text)
+
+
+async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World) -> None:
+    (ann, bob), victim = await world.namesakes("ours", "twin"), await Person.new(world.ours)
+    flooder = await Remote.greet(world.ours, "flood.test")
+    await flooder.authenticate()
+    for number in range(flood := 100_000):
+        flooder.send(f"<message from='bot{number}@flood.test' to='{victim.jid}' type='headline'><body>{number}</body></message>")
+    await victim.read(100)
+    for number in range(20):
+        await ann.tell(bob, number)
+        await bob.tell(ann, number)
+    await victim.ping(victim.domain)
+    # The others have overtaken most of the flood, which waits in its sender's buffers.
+    assert len(victim.inbox) < flood / 4 and flooder.received.empty()
