@@ -13,6 +13,7 @@
 //! [`RoutedStanza::write_to_server`](crate::stanza::RoutedStanza::write_to_server) writes their stanzas.
 
 mod dialback;
+pub mod outgoing;
 
 use std::borrow::Cow;
 
