@@ -51,7 +51,7 @@ class Person(Stream):
         return await cls.log_in(site, f"{name}@{domain}", **options)
 
     @classmethod
-    async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None) -> "Person":
+    async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None, presence: str = "") -> "Person":
         name, _, domain = bare.partition("@")
         context = trusting(site.internet.ca)
         if domain != site.domain:
@@ -67,8 +67,9 @@ class Person(Stream):
         await self.bind(resource)
         await self.enable()
         await self.get("<query xmlns='jabber:iq:roster'/>")
-        self.send("<presence/>")
-        await self.presence_of(self.jid)
+        self.send(f"<presence>{presence}</presence>")
+        if not presence:
+            await self.presence_of(self.jid)
         return self
 
     async def expect(self, path: str, kind: str = "*", within: float = PATIENCE) -> Element:

@@ -12,6 +12,7 @@ import pytest
 
 from federated import MUC, RELEASES, World, archived, befriend, bodies, enter, new_room, subscription, world_of
 from person import Person, condition, shown
+from sites import Ours
 from test_push import PROPOSE, PUBSUB, form
 
 PAIRS = [pair for other in ("prosody", "ejabberd", "twin") for pair in (f"ours-{other}", f"{other}-ours")]
@@ -112,13 +113,15 @@ async def publish(person: Person, node: str, payload: str) -> None:
     await person.set(f"<pubsub xmlns='{PUBSUB}'>{item}<publish-options>{options}</publish-options></pubsub>")
 
 
-async def want_devices(person: Person, unique: str) -> None:
-    """Announces capabilities (XEP-0115) that no server has cached, and answers the queries for them."""
-    features = sorted([INFO, f"{DEVICES}+notify", f"urn:example:{unique}"])
+async def omemo_device(of: Person) -> Person:
+    """A further resource with capabilities (XEP-0115) that no server has cached."""
+    features = sorted([INFO, f"{DEVICES}+notify", f"urn:example:{of.bare}"])
     hashed = base64.b64encode(hashlib.sha1("".join(f"{it}<" for it in ["client/pc//", *features]).encode()).digest()).decode()
     listed = "<identity category='client' type='pc'/>" + "".join(f"<feature var='{it}'/>" for it in features)
-    person.answers[f"{{{INFO}}}query"] = f"<query xmlns='{INFO}' node='urn:example#{hashed}'>{listed}</query>"
-    person.send(f"<presence><c xmlns='http://jabber.org/protocol/caps' hash='sha-1' node='urn:example' ver='{hashed}'/></presence>")
+    caps = f"<c xmlns='http://jabber.org/protocol/caps' hash='sha-1' node='urn:example' ver='{hashed}'/>"
+    device = await Person.log_in(of.site, of.bare, "omemo", presence=caps)
+    device.answers[f"{{{INFO}}}query"] = f"<query xmlns='{INFO}' node='urn:example#{hashed}'>{listed}</query>"
+    return device
 
 
 async def test_anybody_fetches_omemo_keys_and_contacts_learn_of_new_devices(world: World, pair: str) -> None:
@@ -133,7 +136,7 @@ async def test_anybody_fetches_omemo_keys_and_contacts_learn_of_new_devices(worl
     assert (await bob.ask("set", foreign, ann.bare)).get("type") == "error"
 
     await befriend(ann, bob)
-    await want_devices(bob, bob.bare)
+    bob = await omemo_device(bob)
     assert (await bob.expect(".//{*}device[@id='1']", "message")).get("from") == ann.bare
     await publish(ann, DEVICES, f"<list xmlns='{OMEMO}'><device id='1'/><device id='2'/></list>")
     assert (await bob.expect(".//{*}device[@id='2']", "message")).get("from") == ann.bare
@@ -155,8 +158,13 @@ async def test_a_blocked_contact_sees_nothing_and_reaches_nobody(world: World, p
     ann, bob = await world.namesakes(*pair.split("-"))
     await befriend(ann, bob)
     await ann.set(f"<block xmlns='urn:xmpp:blocking'><item jid='{bob.bare}'/></block>")
-    await bob.presence_of(ann.jid, "unavailable")
-    assert condition(await bob.bounced(ann.jid)) == "service-unavailable"
+    # ejabberd sends no such presence, and Prosody no error to other servers.
+    if isinstance(ann.site, Ours):
+        await bob.presence_of(ann.jid, "unavailable")
+        assert condition(await bob.bounced(ann.jid)) == "service-unavailable"
+    else:
+        bob.write(ann.jid, "undeliverable")
+        await bob.ping(ann.domain)
     await ann.set(f"<unblock xmlns='urn:xmpp:blocking'><item jid='{bob.bare}'/></unblock>")
     await bob.tell(ann, "again")
     assert not await ann.has("{*}body[.='undeliverable']")
