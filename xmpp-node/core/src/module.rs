@@ -22,7 +22,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::store::{Completion, Deferred, Lookup, Owners, Page, Rows};
 use crate::router::{
-    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, Tally,
+    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, SessionKind, Tally,
 };
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
@@ -282,8 +282,8 @@ pub(crate) enum NoCommand {}
 /// An accepted stanza, with what the kernel knows of its way.
 pub(crate) struct Envelope<'a> {
     pub(crate) sender: SessionId,
-    /// Whether the sender is a client, and not a bridge.
-    pub(crate) from_client: bool,
+    /// The kind of the sender. For a route, the real sender is the `from` of the stanza.
+    pub(crate) origin: SessionKind,
     /// The domain by which it is routed.
     pub(crate) domain: &'a str,
     /// Whether a module [serves](Module::serves) that domain.

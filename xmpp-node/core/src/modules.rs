@@ -48,6 +48,7 @@ modules! {
     incarnation::Incarnations(Command),
     web_accounts::WebAccounts(Command),
     acme::Acme(Command),
+    federation::Federation(Command),
     disabled_chat::DisabledChat,
     sizing::Sizing,
     shares::Shares,

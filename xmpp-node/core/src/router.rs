@@ -20,6 +20,7 @@
 //! | `quota` | how much may wait, and how much modules may store |
 //! | `shares` | how much of that one user, one domain or all guests may use |
 //! | `bridges` | bridges and their secrets; bridges that several connections share |
+//! | `routes` | the sessions through which stanzas go to other servers, and come from them |
 //! | `domains` | the domains at which users are |
 //! | `users` | users and their credentials; anonymous users; the queue of a user |
 //! | `configure` | changes of the configuration and of bridges |
@@ -37,8 +38,8 @@
 //!    stream still had under way are skipped. Their sender sends again whatever `h` does not cover.
 //! 3. Every accepted stanza is counted once in the [`Ledger`]: as delivered, bounced, expired or
 //!    discarded, or it still waits in a queue.
-//! 4. At most one session serves a name, unless the name is that of a shared bridge. At most one
-//!    stream serves a session.
+//! 4. At most one session serves a name, unless the name is that of a shared bridge. A remote domain
+//!    has one for each local domain. At most one stream serves a session.
 //! 5. Stanzas from one sender to one recipient are delivered in the order of the log. At a shared
 //!    bridge this holds for each conversation.
 //! 6. Nothing in the state grows without bound: see [`Limits`].
@@ -57,6 +58,7 @@ mod legacy;
 mod level;
 mod quota;
 mod recovery;
+mod routes;
 mod routing;
 mod sessions;
 mod shares;
@@ -91,13 +93,18 @@ pub use entry::{BatchBuilder, ChunkHeader, check_chunk, sessions_of, stamp_of};
 pub use ledger::Ledger;
 pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};
+use routes::Routes;
+pub use routes::{
+    Inadmissible, LinkFailure, LinkFault, MAX_ROUTES, Route, RouteStep, RouteTotals, ping_id,
+    trial_ping_id,
+};
 use sessions::copies::Copies;
 pub use sessions::item::Item;
 pub(crate) use sessions::item::ItemHead;
 pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
 pub(crate) use sessions::queue::Load;
 pub use sessions::queue::Queue;
-pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId};
+pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId, SessionKind};
 pub use shares::GUESTS;
 pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
 pub(crate) use snapshot::section::Sequence;
@@ -178,6 +185,7 @@ pub struct Router {
     detached: BTreeSet<SessionId>,
     contested: BTreeSet<SessionId>,
     copies: Copies,
+    routes: Routes,
     ledger: Ledger,
     modules: States,
     queued_bytes: u64,
@@ -245,7 +253,7 @@ impl Router {
             .map(|(domain, bridge)| (domain.as_str(), bridge))
     }
 
-    /// Sessions that wait for a stream, with their epochs. The leader expires them after
+    /// Sessions of clients and bridges that wait for a stream, with their epochs. The leader expires them after
     /// `timing.detach_timeout`, or after [`Session::detach_seconds`].
     pub fn detached(&self) -> impl Iterator<Item = (SessionId, u32)> {
         self.detached

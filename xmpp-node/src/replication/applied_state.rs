@@ -48,6 +48,8 @@ pub struct AppliedState {
     journal_end: watch::Sender<Option<u64>>,
     lookups_begun: watch::Sender<u64>,
     store_backend: watch::Sender<Vec<u8>>,
+    federation_changes: watch::Sender<()>,
+    route_changes: watch::Sender<()>,
     /// The streams of each session. There are two if a session is resumed on its own node, until the old one is over.
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
@@ -70,6 +72,8 @@ impl AppliedState {
             journal_end: watch::Sender::new(None),
             lookups_begun: watch::Sender::new(0),
             store_backend: watch::Sender::default(),
+            federation_changes: watch::Sender::default(),
+            route_changes: watch::Sender::default(),
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
@@ -144,6 +148,16 @@ impl AppliedState {
     /// Where the store's rows are, and changes of that.
     pub(crate) fn store_backend(&self) -> watch::Receiver<Vec<u8>> {
         self.store_backend.subscribe()
+    }
+
+    /// Fires when the federation policy may have changed.
+    pub(crate) fn federation_changes(&self) -> watch::Receiver<()> {
+        self.federation_changes.subscribe()
+    }
+
+    /// Fires when a route may need a link.
+    pub(crate) fn route_changes(&self) -> watch::Receiver<()> {
+        self.route_changes.subscribe()
     }
 
     fn tell_store(&self, router: &Router) {
@@ -295,6 +309,8 @@ impl AppliedState {
         drop(former);
         lock(&self.requests).retain(|request, _| *request > seen);
         self.wake_all();
+        self.federation_changes.send_replace(());
+        self.route_changes.send_replace(());
         self.index.send_replace(index);
         seen
     }
@@ -364,6 +380,8 @@ impl AppliedState {
                     }
                 }
                 ApplyEvent::Configured { .. } => {}
+                ApplyEvent::RouteWaits => self.route_changes.send_replace(()),
+                ApplyEvent::FederationChanged => self.federation_changes.send_replace(()),
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Measures the work that each sender causes, and slows down those who cause too much. Nothing is refused, and `apply` decides nothing
 //! by these measurements: a node only reads the sender's streams later.
 //!
-//! A *sender* is a user with all sessions, or a bridge. Every node applies all commands, so it knows each sender's work in the whole
+//! A *sender* is a user with all sessions, a bridge, or a remote domain with its subdomains. Every node applies all commands, so it knows each sender's work in the whole
 //! cluster, in whichever module that happens.
 //!
 //! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
@@ -20,14 +20,15 @@ mod lane;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
-use xmpp_core::modules::jitsi;
-use xmpp_core::router::{Router, SessionId};
+use xmpp_core::modules::{federation, jitsi};
+use xmpp_core::router::{Router, Session, SessionId};
 
 use account::Class;
 pub(crate) use account::{Account, Claim, Permits};
@@ -63,6 +64,8 @@ struct Accounts {
     senders: HashMap<Box<str>, Arc<Account>>,
     /// By the address of guests, so that a new login does not clear a debt.
     origins: HashMap<u64, Arc<Account>>,
+    /// All remote domains together.
+    remote: Option<Arc<Account>>,
     swept: Instant,
 }
 
@@ -79,6 +82,7 @@ impl Default for Meter {
             accounts: Mutex::new(Accounts {
                 senders: HashMap::new(),
                 origins: HashMap::new(),
+                remote: None,
                 swept: Instant::now(),
             }),
         }
@@ -108,16 +112,16 @@ impl Meter {
             .collect()
     }
 
-    /// The account for a new stream of this bare JID or bridge. The sender's role may have changed since its last stream.
+    /// The account for a new stream of this bare JID, bridge or [remote party](federation::party_name). The sender's role may have changed since its last stream.
     pub(crate) fn open(&self, router: &Router, sender: &str) -> Arc<Account> {
         self.open_as(sender, class_of(router, sender))
     }
 
     /// The account of a session's sender, if the session exists.
     pub(crate) fn account(&self, router: &Router, session: SessionId) -> Option<Arc<Account>> {
-        let sender = router.session(session)?.name.bare_str();
-        let known = lock(&self.accounts).senders.get(sender).cloned();
-        Some(known.unwrap_or_else(|| self.open(router, sender)))
+        let sender = sender_of(router.session(session)?);
+        let known = lock(&self.accounts).senders.get(&*sender).cloned();
+        Some(known.unwrap_or_else(|| self.open(router, &sender)))
     }
 
     /// Lets the recorded times decay, and forgets idle senders. It does so at most once in [`SWEEP`].
@@ -148,7 +152,13 @@ impl Meter {
                     entry.or_insert_with(|| new(Class::Origin, None)),
                 ))
             }
-            Class::User | Class::Program | Class::Origin => None,
+            Class::Remote => {
+                let all = &mut accounts.remote;
+                Some(Arc::clone(
+                    all.get_or_insert_with(|| new(Class::AllRemote, None)),
+                ))
+            }
+            Class::User | Class::Program | Class::Origin | Class::AllRemote => None,
         };
         let account = new(class, origin);
         accounts.senders.insert(sender.into(), Arc::clone(&account));
@@ -156,7 +166,17 @@ impl Meter {
     }
 }
 
+fn sender_of(session: &Session) -> Cow<'_, str> {
+    match session.route() {
+        Some(_) => federation::party_name(session.name.as_str()).into(),
+        None => session.name.bare_str().into(),
+    }
+}
+
 fn class_of(router: &Router, sender: &str) -> Class {
+    if sender.starts_with("*.") && !sender.contains('@') {
+        return Class::Remote;
+    }
     let jitsi = jitsi::site(router).into_iter().flat_map(|it| &it.accounts);
     let mut programs = jitsi.chain(router.room_services().flat_map(|it| &it.owners));
     if !sender.contains('@') || programs.any(|it| it == sender) {

@@ -1,4 +1,4 @@
-//! Answers the lookups of the sessions that are attached to this node.
+//! Answers the lookups of the sessions that are attached to this node, and of the routes for which it has received last.
 //!
 //! Each sender has one query under way, and all guests count as one. So one that asks much delays another by one query at most. Lookups are part of the state, so
 //! the node at which a session is resumed finds those that are left.
@@ -85,9 +85,11 @@ pub(super) async fn run(store: &Store) {
 }
 
 fn is_here(store: &Store, router: &Router, session: SessionId) -> bool {
-    router
-        .session(session)
-        .is_some_and(|it| it.attached == Some(store.applied.run()))
+    let here = store.applied.run();
+    router.session(session).is_some_and(|it| match it.route() {
+        Some(route) => route.receiver.is_none_or(|at| at == here),
+        None => it.attached == Some(here),
+    })
 }
 
 /// Answers the lookups of a session in order, and ends when those answers are applied.

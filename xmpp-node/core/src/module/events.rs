@@ -37,6 +37,16 @@ pub(crate) enum Event<'a> {
     PasswordChanged(BareJid<'a>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
+    /// The route of a pair has given up, which repeats while stanzas are sent there. Without `local`, users or a bridge are about to
+    /// get the remote domain.
+    RemoteGone {
+        local: Option<&'a str>,
+        remote: &'a str,
+    },
+    /// The federation policy may have closed pairs, also some that have no route.
+    FederationChanged,
+    /// The session of a route has ended. That says nothing about the remote server.
+    RouteEnded(SessionId),
     /// An anonymous user has shown a token, after it has bound or resumed its session.
     Authorized(SessionId, &'a TokenClaims),
     /// Something has happened in a room.

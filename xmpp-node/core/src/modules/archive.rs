@@ -180,7 +180,7 @@ impl Module for Archive {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         match envelope.stanza.kind {
             _ if !settings(cx).is_on => None,
-            Kind::Message if envelope.from_client => {
+            Kind::Message if envelope.origin.is_client() => {
                 entry::charge(cx, envelope).or_else(|| entry::keep_sent(cx, envelope))
             }
             Kind::Iq if envelope.to_service && envelope.stanza.answerable => {

@@ -107,7 +107,7 @@ impl Module for Blocking {
         let stanza = envelope.stanza;
         let client = cx
             .session(envelope.sender)
-            .filter(|_| envelope.from_client && is_used(cx))?;
+            .filter(|_| envelope.origin.is_client() && is_used(cx))?;
         let leaves_room = || {
             envelope.to_service
                 && stanza.kind == Kind::Presence

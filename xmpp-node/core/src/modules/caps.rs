@@ -152,7 +152,7 @@ impl Module for Capabilities {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let Envelope { sender, stanza, .. } = *envelope;
         match stanza.kind {
-            _ if !envelope.from_client || !cx.holds(Fact::UsesCapabilities) => None,
+            _ if !envelope.origin.is_client() || !cx.holds(Fact::UsesCapabilities) => None,
             Kind::Presence => {
                 see_presence(cx, sender, stanza);
                 None

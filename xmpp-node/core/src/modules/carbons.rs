@@ -43,7 +43,10 @@ impl Module for Carbons {
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         // All clients that are in a room get what is said there.
-        if envelope.from_client && envelope.stanza.kind == Kind::Message && !envelope.to_service {
+        if envelope.origin.is_client()
+            && envelope.stanza.kind == Kind::Message
+            && !envelope.to_service
+        {
             copy_sent(cx, envelope.sender, &[envelope.sender], envelope.stanza);
         }
         None

@@ -175,7 +175,7 @@ impl Module for Invitations {
 
     /// The roster handles a request between two users in its own `outbound`, so `inbound` sees only those of bridges.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-        if envelope.from_client {
+        if envelope.origin.is_client() {
             preapprove(cx, envelope.stanza);
         }
         None
@@ -187,7 +187,7 @@ impl Module for Invitations {
         _: &Jid,
         _: BareJid<'_>,
     ) -> Option<Outcome> {
-        if !envelope.from_client {
+        if !envelope.origin.is_client() {
             preapprove(cx, envelope.stanza);
         }
         None

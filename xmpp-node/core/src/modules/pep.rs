@@ -128,7 +128,7 @@ impl Module for Pep {
     type Command = Command;
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-        (envelope.stanza.kind == Kind::Presence && envelope.from_client && is_on(cx))
+        (envelope.stanza.kind == Kind::Presence && envelope.origin.is_client() && is_on(cx))
             .then(|| avatar::add_hash(cx, envelope))?
     }
 

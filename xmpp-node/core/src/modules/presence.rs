@@ -49,7 +49,7 @@ impl Module for Presence {
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let Envelope { sender, stanza, .. } = *envelope;
-        if !envelope.from_client || stanza.kind != Kind::Presence {
+        if !envelope.origin.is_client() || stanza.kind != Kind::Presence {
             return None;
         }
         let client = cx.jid_of(sender)?;

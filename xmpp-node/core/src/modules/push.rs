@@ -126,7 +126,7 @@ impl Module for Push {
         let stanza = envelope.stanza;
         if stanza.kind != Kind::Iq
             || stanza.answerable
-            || envelope.from_client
+            || envelope.origin.is_client()
             || cx.state(THIS).users.is_empty()
             || !cx.is_local(&stanza.to()?)
         {

@@ -55,7 +55,7 @@ impl Module for Rosters {
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let what = Subscription::of(envelope.stanza)
-            .filter(|_| envelope.from_client && !envelope.to_service)?;
+            .filter(|_| envelope.origin.is_client() && !envelope.to_service)?;
         let client = cx.jid_of(envelope.sender)?;
         let to = Jid::from_normalized(&envelope.stanza.to()?).ok()?;
         let sent = subscriptions::send(cx, client.entity()?, &to, what, envelope.stanza);

@@ -5,6 +5,7 @@
 
 mod disk;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,9 @@ use crate::shared_map::SharedMap;
 const DAY: u64 = 86_400_000;
 /// The daily quotas of all guests together. Those from one address have one, so they cannot silence the others.
 const GUEST_QUOTAS: u64 = 4;
+/// The least daily quotas of one remote domain. It gets one for so many local users, and all remote domains have four times as many.
+const REMOTE_QUOTAS: u64 = 4;
+const USERS_PER_REMOTE_QUOTA: u64 = 64;
 /// The addresses of guests share this many counters.
 const ORIGINS: u64 = 4093;
 /// A party that stores less than this part of its quota in a day is not remembered.
@@ -120,6 +124,14 @@ fn daily_quota(router: &Router) -> u64 {
     first!(router, M => M::storage_limits(router)).map_or(u64::MAX, |(bytes, _)| bytes)
 }
 
+/// Who is charged for the rows of the sender. A server on the allow list is trusted like a bridge.
+fn row_payer<'a>(cx: &'a Effects<'_>) -> Cow<'a, Party> {
+    match cx.listed_sender() {
+        Some(domain) => Cow::Owned(Party::Service(domain.to_owned())),
+        None => Cow::Borrowed(cx.payer()),
+    }
+}
+
 /// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota. Bridges and administrators have no quota.
 /// A sender beyond its share of the disks has only the reserve.
 pub(super) fn check_quota(
@@ -129,30 +141,38 @@ pub(super) fn check_quota(
 ) -> Result<(), StanzaCondition> {
     let quota = daily_quota(cx).saturating_add(reserve);
     let rows = today(cx, cx.now());
-    let own = bytes + rows.map_or(0, |it| it.bytes.named(cx.payer().name()));
+    let payer = row_payer(cx);
+    let own = bytes + rows.map_or(0, |it| it.bytes.named(payer.name()));
+    let of_group = || bytes + rows.map_or(0, |it| it.bytes.of(&payer).domain);
+    let remote =
+        quota.saturating_mul(REMOTE_QUOTAS.max(cx.lasting_users() as u64 / USERS_PER_REMOTE_QUOTA));
     let of_origin = || {
         bytes
             + rows
                 .and_then(|it| it.origins.get(&origin(cx)?))
                 .unwrap_or(&0)
     };
-    Err(cx.exceeds(match cx.payer() {
+    Err(cx.exceeds(match *payer {
         Party::User(_) if own > quota => "Your daily quota of stored data is used up. It is reset at 00:00 UTC",
         Party::Guests if own > quota.saturating_mul(GUEST_QUOTAS) || of_origin() > quota => {
             "The daily quota of stored data for anonymous users is used up. It is reset at 00:00 UTC"
         }
+        Party::Remote(_) if own > remote => "The daily quota of stored data for your server is used up. It is reset at 00:00 UTC",
+        Party::Remote(_) if of_group() > remote.saturating_mul(4) => {
+            "The daily quota of stored data for other servers is used up. It is reset at 00:00 UTC"
+        }
         _ if own <= reserve => return Ok(()),
-        _ => return disk::check(cx),
+        _ => return disk::check(cx, &payer),
     }))
 }
 
 /// Counts a row towards the daily quota of the sender.
 pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
-    let (payer, day) = (cx.payer().clone(), cx.now() / DAY);
+    let (payer, day) = (row_payer(cx).into_owned(), cx.now() / DAY);
     let origin = match payer {
         Party::Server => return,
         Party::Guests => origin(cx),
-        Party::User(_) | Party::Service(_) => None,
+        Party::User(_) | Party::Service(_) | Party::Remote(_) => None,
     };
     let aged = aging(cx);
     let notable = daily_quota(cx) / NOTABLE;

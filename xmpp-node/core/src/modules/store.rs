@@ -279,7 +279,7 @@ impl Module for Store {
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
-            Event::Unavailable(session, None) => {
+            Event::Unavailable(session, None) | Event::RouteEnded(session) => {
                 let numbers = journal(cx).lookups_of(session).map(|(number, _)| number);
                 for number in numbers.collect::<Vec<_>>() {
                     end_lookup(cx, session, number);

@@ -69,6 +69,10 @@ pub enum ApplyEvent {
     /// Another stream wants the name of this session. The stream of the session must show that its
     /// peer is alive.
     Probe(SessionId),
+    /// A route may need a node that opens a link, or may need it earlier than before.
+    RouteWaits,
+    /// The settings of federation, or the local domains to which they apply, have changed.
+    FederationChanged,
     /// A change of configuration was decided.
     Configured {
         /// The node that proposed the change.
@@ -271,7 +275,17 @@ impl Router {
                 result,
             });
         };
+        let names = command.may_change_names().then(|| self.local_names());
         match *command {
+            Command::Remote {
+                local,
+                remote,
+                count,
+                ..
+            } => self.receive((local, remote), (at, count), stanzas, context, observer)?,
+            Command::Route { route, ref step } => {
+                self.route_step(route, (at, request), step, context)
+            }
             Command::Stanzas {
                 session,
                 stream,
@@ -463,10 +477,13 @@ impl Router {
                 stream,
                 step,
             } => self.poll(session, (at, stream), step, context),
-            Command::Tick => self.emit(Event::Tick, context),
+            Command::Tick => {
+                self.emit(Event::Tick, context);
+                self.end_idle_routes(context);
+            }
             Command::Raise { to } => configured(self.raise(to, context), context),
             Command::PutBridge { domain, sealed } => {
-                configured(self.put_bridge(domain, sealed), context)
+                configured(self.put_bridge(domain, sealed, context), context)
             }
             Command::RotateSecret {
                 domain,
@@ -521,6 +538,9 @@ impl Router {
                 legacy::broadcast_deferred_leaves(&mut self.effects(context))
             }
         }
+        if let Some(Some(before)) = names {
+            self.follow_local_names(before, context);
+        }
         Ok(())
     }
 
@@ -566,6 +586,9 @@ impl Router {
         upto: u64,
         context: &mut Context,
     ) {
+        if self.is_route(session) && self.served(session, at, stream).is_some() {
+            return self.confirm_route(session, upto, context);
+        }
         if self.has_leases() && self.served(session, at, stream).is_some() {
             self.end_leases(session, upto);
         }

@@ -43,7 +43,12 @@ pub enum ConfigureError {
 }
 
 impl Router {
-    pub(super) fn put_bridge(&mut self, domain: &str, sealed: &[u8]) -> Result<(), ConfigureError> {
+    pub(super) fn put_bridge(
+        &mut self,
+        domain: &str,
+        sealed: &[u8],
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
         if self.bridges.contains_key(domain) {
             return Err(ConfigureError::Exists);
         }
@@ -53,6 +58,7 @@ impl Router {
         if self.bridges.len() >= self.limits.bridges as usize {
             return Err(ConfigureError::Full);
         }
+        self.before_taking(domain, context);
         let secret = SealedSecret {
             generation: self.removed_generation + 1,
             sealed: sealed.to_vec(),
@@ -109,6 +115,7 @@ impl Router {
         domain: &str,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
+        self.before_removing(domain, context);
         let bridge = self.bridges.remove(domain).ok_or(ConfigureError::Unknown)?;
         self.removed_generation = self.removed_generation.max(bridge.generation());
         for session in bridge.sessions() {

@@ -64,6 +64,7 @@ impl Router {
             detached: _,
             contested: _,
             copies: _,
+            routes,
             ledger,
             modules,
             queued_bytes,
@@ -113,6 +114,7 @@ impl Router {
                 // Copied from the bridge.
                 limits: _,
                 shared,
+                route,
             } = session;
             digest.add(&(
                 id,
@@ -125,6 +127,7 @@ impl Router {
                 since,
             ));
             digest.add(&(accepted, queue.checksum(), carried, newcomer, unconfirmed));
+            route.iter().for_each(|it| digest.add(it));
             let shared = shared.as_ref().map(|shared| shared.checksums());
             if is_legacy {
                 legacy::digest_session(session, shared, &mut digest);
@@ -144,6 +147,7 @@ impl Router {
             digest.add(level);
         }
         each_module!(M => if *level >= M::SINCE { M::digest(&M::entry(modules).state, *level, &mut digest) });
+        routes.digest(&mut digest);
         if !is_legacy {
             digest.add(&(former, self.budgets_set()));
             digest.add(&self::domains(domains));

@@ -108,11 +108,12 @@ impl Router {
         is_service(&self.modules, domain)
     }
 
-    /// The time at which a module wants [`Command::Tick`], in milliseconds since 1970.
+    /// The time at which a module or a route wants [`Command::Tick`], in milliseconds since 1970.
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
         each_module!(M => M::deadline(&M::entry(&self.modules).state))
             .into_iter()
+            .chain([self.routes.deadline()])
             .flatten()
             .min()
     }

@@ -90,7 +90,7 @@ impl Router {
             return Err(ConfigureError::LevelTooLow);
         }
         match settings {
-            Some(settings) => self.set_domain(name, settings)?,
+            Some(settings) => self.set_domain(name, settings, context)?,
             None => self.check_removal(name)?,
         }
         if ends_anonymous || settings.is_none() && name != self.domain {
@@ -103,13 +103,19 @@ impl Router {
         Ok(())
     }
 
-    fn set_domain(&mut self, name: &str, settings: &Domain) -> Result<(), ConfigureError> {
+    fn set_domain(
+        &mut self,
+        name: &str,
+        settings: &Domain,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
         if !self.is_local(name) && self.is_domain_taken(name) {
             return Err(ConfigureError::Exists);
         }
         if !self.is_local(name) && self.domains.len() >= MAX_DOMAINS {
             return Err(ConfigureError::Full);
         }
+        self.before_taking(name, context);
         self.domains.insert(name.to_owned(), settings.clone());
         Ok(())
     }

@@ -190,7 +190,7 @@ impl Effects<'_> {
         fits
     }
 
-    /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge.
+    /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge or at another server.
     pub(crate) fn send_to(&mut self, to: &Jid, stanza: &RoutedStanza) {
         if let Some(session) = self.session_of(to, stanza)
             && self.send(session, stanza.clone())
@@ -209,9 +209,9 @@ impl Effects<'_> {
         })
     }
 
-    /// The session that receives a stanza to a client's full JID, or to a JID at a bridge.
+    /// The session that receives a stanza to a client's full JID, or to a JID at a bridge or at another server.
     pub(crate) fn session_of(&mut self, to: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
-        self.router.session_of(to, stanza)
+        self.router.session_of(to, stanza, self.context)
     }
 
     /// Queues a stanza without `to` that many clients get. Those with the same `position` share its text. Returns whether there

@@ -5,7 +5,7 @@
 //! batch   = version u8, stamp u64 (milliseconds since 1970), chunk*
 //! chunk   = node u64, run u64, first u64 (request number of the first command), count u32,
 //!           length u32, command*
-//! command = postcard of `Command`; `Stanzas` is followed by `length` raw bytes, see `packing`
+//! command = postcard of `Command`; `Stanzas` and `Remote` are followed by `length` raw bytes, see `packing`
 //! ```
 //! Integers of batch and chunk are little-endian.
 //!
@@ -147,7 +147,7 @@ pub fn check_chunk(chunk: &Bytes) -> Result<ChunkHeader, Unreadable> {
     let (header, mut commands, rest) = ChunkHeader::split(chunk)?;
     for _ in 0..header.count {
         let (command, mut raw) = next_command(&mut commands)?;
-        if let Command::Stanzas { count, .. } = command {
+        if let Command::Stanzas { count, .. } | Command::Remote { count, .. } = command {
             for _ in 0..count {
                 next_stanza(chunk, &mut raw)?;
             }

@@ -7,6 +7,8 @@
 //! | what rooms send | 1.5, without the accepted ones | 0.75 for these alone |
 //! | other stanzas of the server | 2, without the accepted ones | 2 |
 //!
+//! Routes to other servers have another quarter of `state_bytes`: see `routes::sending`.
+//!
 //! So no talk in a room takes the space of a personal message, and no personal message pushes an occupant out of its
 //! rooms.  Each module has a [`Budget`], which `shares` divides. `legacy::quota` has the rules of old levels.
 
@@ -262,6 +264,9 @@ impl Router {
     /// Whether all queues together, and the queues of the user whose client `to` is, may grow by
     /// this many bytes of a stanza, which is an accepted one if it is `original`.
     pub(super) fn has_space_in_state(&self, to: SessionId, cost: u64, original: bool) -> bool {
+        if self.is_route(to) {
+            return self.has_space_in_routes(to, cost);
+        }
         let once = self.limits.state_bytes;
         let waits = self.personal_bytes() + cost;
         let fits = match original {
@@ -318,7 +323,7 @@ impl Router {
         if self.level.is_legacy() {
             return self.queued_bytes;
         }
-        self.queued_bytes - self.copies.bytes()
+        self.queued_bytes - self.copies.bytes() - self.routes.own_bytes()
     }
 
     /// The same for one queue.

@@ -5,7 +5,7 @@
 //! - A *restored* cluster is a new one, with the content of a backup.
 //!
 //! Bridges and clients may have confirmed more stanzas than this copy knows of, and their count would confirm new ones that
-//! they never got. So no session can be resumed, unless the copy is that of the last leader. What waits for a bridge or a user still waits.
+//! they never got. So no session can be resumed, unless the copy is that of the last leader. What waits for a bridge, a user or another server still waits.
 //!
 //! No entry of the log makes these changes, since there is no other member that would have to decide alike.
 
@@ -66,8 +66,9 @@ impl Router {
         if !self.former.is_empty() {
             self.level = self.level.max(Level::V0_3);
         }
-        // Only bridges have sessions now. Lower levels have no place for the time.
-        let waiting = self.sessions.values_mut().filter(|it| !it.queue.is_empty());
+        // Only bridges and routes have sessions now. Lower levels have no place for the time.
+        let bridges = self.sessions.values_mut().filter(|it| it.route.is_none());
+        let waiting = bridges.filter(|it| !it.queue.is_empty());
         for session in waiting.filter(|_| self.level >= Level::DEVICES) {
             session.detach_seconds = RESTORED_SECONDS;
         }
@@ -106,6 +107,7 @@ impl Router {
     /// `complete`, none can be.
     fn end_streams(&mut self, complete: bool, index: u64, stamp: u64) {
         let mut context = Context::new(index, stamp, Vec::new());
+        self.forget_receivers(|_| true);
         for id in std::mem::take(&mut self.contested) {
             if let Some(session) = self.sessions.get_mut(&id) {
                 session.newcomer = None;

@@ -8,7 +8,7 @@
 //! | the domain of a service, such as MUC | decided by its module |
 //! | an XMPP domain itself | IQs are answered by modules; otherwise `service-unavailable` |
 //! | a user at an XMPP domain | decided by modules, mainly `delivery` |
-//! | anything else | `remote-server-not-found`, as there is no federation (RFC 6120, 8.3.3.16) |
+//! | anything else | see `routes`; without federation `remote-server-not-found` (RFC 6120, 8.3.3.16) |
 //!
 //! If a stanza cannot be delivered, its sender gets one error. Errors and results are never
 //! answered by an error (RFC 6120, 8.3.1) and are discarded, and so is what RFC 6121 wants dropped
@@ -25,7 +25,8 @@ use super::checksum::checksum_numbers;
 use super::dispatch::first;
 use super::entry::packing::Packed;
 use super::quota::fits;
-use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId};
+use super::routes::domain_of;
+use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, SessionKind};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::module::{Envelope, Iq, Module, Outcome, Target};
@@ -41,12 +42,12 @@ impl Router {
         let Packed { to, reject, stanza } = packed;
         let envelope = Envelope {
             sender,
-            from_client: self.sessions.get(&sender).is_some_and(Session::is_client),
+            origin: self.kind_of(sender),
             domain: to,
             to_service: self.is_service(to),
             stanza: &stanza,
         };
-        let outer = std::mem::replace(&mut context.cause, self.cause(sender, envelope.from_client));
+        let outer = std::mem::replace(&mut context.cause, self.cause(sender, envelope.origin));
         let outcome = match reject {
             Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
                 .unwrap_or(Outcome::Error(condition)),
@@ -55,6 +56,12 @@ impl Router {
         };
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;
+    }
+
+    /// A session that has just ended counts as a bridge's, which has neither state nor shares.
+    pub(super) fn kind_of(&self, id: SessionId) -> SessionKind {
+        let session = self.sessions.get(&id);
+        session.map_or(SessionKind::Bridge, Session::kind)
     }
 
     fn route_by_domain(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
@@ -73,7 +80,7 @@ impl Router {
             Some((false, Some(session))) => self.deliver(sender, session, stanza.clone(), context),
             Some((false, None)) => Outcome::Error(StanzaCondition::RemoteServerTimeout),
             None if self.is_local(domain) => self.route_locally(envelope, context),
-            None => Outcome::Error(StanzaCondition::RemoteServerNotFound),
+            None => self.route_to_remote(sender, stanza, context),
         }
     }
 
@@ -204,15 +211,23 @@ impl Router {
         condition: StanzaCondition,
         context: &mut Context,
     ) {
+        self.bounce_explained(item, condition, "not confirmed by its recipient", context);
+    }
+
+    /// The same with another text.
+    pub(super) fn bounce_explained(
+        &mut self,
+        item: &Item,
+        condition: StanzaCondition,
+        text: &str,
+        context: &mut Context,
+    ) {
         self.end_lease(item);
         if !item.original {
             self.ledger.replies_dropped += 1;
             return;
         }
-        let Some(reply) = item
-            .stanza
-            .error_reply(condition, Some("not confirmed by its recipient"))
-        else {
+        let Some(reply) = item.stanza.error_reply(condition, Some(text)) else {
             self.ledger.discarded += 1;
             return;
         };
@@ -232,9 +247,12 @@ impl Router {
             }
             return;
         }
-        let sender = from.and_then(|from| self.session_of(&from, &reply));
+        let sender = from.and_then(|from| match self.session_of(&from, &reply, context) {
+            Some(sender) => Some((sender, reply)),
+            None => self.for_other_client(&from, &reply),
+        });
         match sender {
-            Some(sender) => {
+            Some((sender, reply)) => {
                 self.reply(sender, reply, context);
                 // Each reply needs an offset of its own, as each accepted stanza has one.
                 context.offset += 1;
@@ -244,6 +262,21 @@ impl Router {
                 self.ledger.replies_dropped += 1;
             }
         }
+    }
+
+    /// The newest client of a user, and an error of another server addressed to it. A route waits longer than many sessions last.
+    fn for_other_client(
+        &self,
+        user: &Jid,
+        error: &RoutedStanza,
+    ) -> Option<(SessionId, RoutedStanza)> {
+        if error.kind == Kind::Iq || !self.is_remote(domain_of(&error.from()?)) {
+            return None;
+        }
+        let ids = self.sessions_of(user.entity()?).into_iter();
+        let clients = ids.filter_map(|id| Some((id, self.sessions.get(&id)?)));
+        let (id, client) = clients.max_by_key(|(_, it)| (it.attached.is_some(), it.since))?;
+        Some((id, error.with(Some(client.name.as_str()), "")))
     }
 
     /// Whether this is the session of a sleeping phone.
@@ -292,6 +325,9 @@ impl Router {
         let Some(session) = self.sessions.get_mut(&to) else {
             return Err(item);
         };
+        if session.route.is_some() {
+            return self.enqueue_routed(to, item, context);
+        }
         let cost = item.cost();
         if !fits(session, &limits, self.level, &item) {
             return Err(item);

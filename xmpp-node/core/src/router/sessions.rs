@@ -31,7 +31,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::bridges::shared::SharedSession;
-use super::{BridgeLimits, Limits, Polling, Queue, Refusal};
+use super::{BridgeLimits, Limits, Polling, Queue, Refusal, Route};
 use crate::jid::Jid;
 use crate::modules::SessionSlots;
 use crate::stanza::RoutedStanza;
@@ -87,11 +87,36 @@ pub struct BindRequest {
     pub managed: bool,
 }
 
+/// Whom a session serves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SessionKind {
+    /// A client of a local user.
+    Client,
+    /// A bridge, which an administrator has added and which is trusted.
+    Bridge,
+    /// Another server, for one local domain. Nothing that it sends is trusted.
+    Route,
+}
+
+impl SessionKind {
+    /// Whether this is [`Self::Client`].
+    #[must_use]
+    pub fn is_client(self) -> bool {
+        self == Self::Client
+    }
+
+    /// Whether this is [`Self::Route`].
+    #[must_use]
+    pub fn is_route(self) -> bool {
+        self == Self::Route
+    }
+}
+
 /// A session. See the module documentation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Session {
-    /// The name that it serves: the domain of a bridge (`cb1.example.test`), or the full address of
-    /// a client.
+    /// The name that it serves: the domain of a bridge (`cb1.example.test`), the full address of
+    /// a client, or the remote domain of a route.
     pub name: Jid,
     /// Whether the peer uses XEP-0198. If so, the session can be resumed. If not, the node confirms
     /// deliveries by pings.
@@ -125,12 +150,14 @@ pub struct Session {
     pub detach_seconds: u32,
     /// Set if the client polls by HTTP.
     pub polling: Option<Box<Polling>>,
-    /// The state of the modules. Always the default for bridges.
+    /// The state of the modules. Always the default for bridges and routes.
     pub(super) slots: SessionSlots,
     /// The bridge's own limits, copied from the bridge.
     pub limits: BridgeLimits,
     /// Set for sessions of shared bridges only.
     pub(super) shared: Option<Box<SharedSession>>,
+    /// Set for routes only.
+    pub(super) route: Option<Box<Route>>,
 }
 
 /// The counts at which the counters of XEP-0198 began.
@@ -165,7 +192,17 @@ impl Session {
         )
     }
 
-    /// Whether this is the session of a client. If not, it is the session of a bridge.
+    /// Whom it serves.
+    #[must_use]
+    pub fn kind(&self) -> SessionKind {
+        match self.route {
+            Some(_) => SessionKind::Route,
+            None if self.is_client() => SessionKind::Client,
+            None => SessionKind::Bridge,
+        }
+    }
+
+    /// Whether this is the session of a client.
     #[must_use]
     pub fn is_client(&self) -> bool {
         self.name.local().is_some()

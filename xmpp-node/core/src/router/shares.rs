@@ -3,12 +3,12 @@
 //! A party may grow while what it holds is at most a multiple of the space that is still free. So it always leaves space for
 //! the next one, a large party can use what small ones do not need, and nothing has to be configured.
 //!
-//! | [`Priority`] | One user | All guests | A domain among several, or a service |
-//! |---|---|---|---|
-//! | optional | 1/8 | 1/2 | 1 |
-//! | normal | 1/4 | 1 | 8 |
-//! | essential | 1 | 2 | 16 |
-//! | conference | 1 | 8 | 32 |
+//! | [`Priority`] | One user | One remote domain | All guests, or all remote domains | A domain among several, or a service |
+//! |---|---|---|---|---|
+//! | optional | 1/8 | 1/4 | 1/2 | 1 |
+//! | normal | 1/4 | 1/2 | 1 | 8 |
+//! | essential | 1 | 1 | 2 | 16 |
+//! | conference | 1 | 4 | 8 | 32 |
 //!
 //! A module calls [`Effects::claim`] before its state grows. The kernel counts the state of users and sessions itself, and adds the
 //! text of a [`Shortage`] to the error. Shares apply only to stanzas: commands of administrators, such as imports, have the whole limit.
@@ -23,10 +23,11 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::tally::{Leases, Tally};
-use super::{Budget, Effects, Level, Router, SessionId, User};
+use super::{Budget, Effects, Level, Router, SessionId, SessionKind, User};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Listed, Stored};
+use crate::modules::federation;
 use crate::modules::shares::{Shares, Usage};
 
 /// The name of all anonymous users together in reports.
@@ -45,6 +46,8 @@ pub(crate) enum Party {
     Service(String),
     /// Nobody: an administrator has created it.
     Server,
+    /// Another server with all its subdomains and users, by [`federation::party_name`].
+    Remote(String),
 }
 
 impl Party {
@@ -52,7 +55,7 @@ impl Party {
         match self {
             Self::User(jid) => jid.as_str(),
             Self::Guests => GUESTS,
-            Self::Service(name) => name,
+            Self::Service(name) | Self::Remote(name) => name,
             Self::Server => "",
         }
     }
@@ -79,7 +82,7 @@ pub(crate) struct Pool {
     pub(crate) has_reserve: bool,
 }
 
-/// What a party holds of a pool, and what its domain holds.
+/// What a party holds of a pool, and what its domain holds. For a remote party, the latter is what all of them hold.
 #[derive(Clone, Copy)]
 pub(crate) struct Held {
     pub(crate) own: u64,
@@ -117,18 +120,19 @@ impl fmt::Display for Shortage {
 #[derive(Debug, Default)]
 pub(super) struct Cause {
     sender: Option<SessionId>,
-    pub(super) from_client: bool,
+    /// Whether the sender has shares in queues, which bridges have not.
+    pub(super) is_charged: bool,
     party: OnceCell<Party>,
     pub(super) shortage: Cell<Option<Shortage>>,
     has_row: bool,
 }
 
 impl Router {
-    pub(super) fn cause(&self, sender: SessionId, from_client: bool) -> Cause {
+    pub(super) fn cause(&self, sender: SessionId, origin: SessionKind) -> Cause {
         let has_shares = self.level >= Level::V0_4;
         Cause {
             sender: has_shares.then_some(sender),
-            from_client: has_shares && from_client,
+            is_charged: has_shares && origin != SessionKind::Bridge,
             ..Cause::default()
         }
     }
@@ -137,6 +141,9 @@ impl Router {
         match jid.entity().filter(|_| self.is_local(jid.domain())) {
             Some(user) if self.is_anonymous(user) => Party::Guests,
             Some(_) => Party::User(jid.bare()),
+            None if self.is_remote(jid.domain()) => {
+                Party::Remote(federation::party_name(jid.domain()))
+            }
             None => Party::Service(jid.domain().to_owned()),
         }
     }
@@ -212,7 +219,9 @@ impl Router {
             Party::User(_) if held.domain > domain && has_others() => return share("one domain"),
             Party::Guests if held.own > guests => return share("all anonymous users"),
             Party::Service(_) if held.own > domain => return share("one bridge or service"),
-            Party::User(_) => held.domain,
+            Party::Remote(_) if held.own > guests / 2 => return share("one remote domain"),
+            Party::Remote(_) if held.domain > guests => return share("all remote domains"),
+            Party::User(_) | Party::Remote(_) => held.domain,
             Party::Guests | Party::Service(_) => held.own,
             Party::Server => used,
         };
@@ -355,10 +364,7 @@ impl Effects<'_> {
 
     /// Continues the request of a session in a later command.
     pub(crate) fn on_behalf_of(&mut self, sender: SessionId, act: impl FnOnce(&mut Self)) {
-        let cause = self.cause(
-            sender,
-            self.session(sender).is_some_and(|it| it.is_client()),
-        );
+        let cause = self.cause(sender, self.kind_of(sender));
         let outer = std::mem::replace(&mut self.context.cause, cause);
         act(self);
         self.context.cause = outer;

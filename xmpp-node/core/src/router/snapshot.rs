@@ -1,7 +1,7 @@
 //! The whole state as bytes.
 //!
 //! ```text
-//! snapshot = version u8 (9), section of the kernel, text of all queued stanzas, section of a module*, 0 u64
+//! snapshot = version u8 (9), section of the kernel, text of all queued stanzas, section of the routes?, section of a module*, 0 u64
 //! section  = length u64, then in postcard: tag, version of the section, content
 //! ```
 //! Integers are little-endian. A module whose state is the default has no section. Below level 5, `legacy` writes the versions 5 to 8.
@@ -28,6 +28,8 @@ use section::{SectionReader, UNREADABLE, write_section};
 const VERSION: u8 = 9;
 /// The tag and the version of the kernel's section.
 const KERNEL: (&str, u32) = ("kernel", 1);
+/// The same for what routes have besides their sessions.
+const ROUTES: (&str, u32) = ("routes", 1);
 
 /// The kernel's section after the level: former clusters, budgets, domains, and all else but texts.
 type Kernel = (
@@ -71,6 +73,9 @@ impl Router {
             ),
         )?;
         metadata::write_texts(self, out)?;
+        if let Some(routes) = self.stored_routes() {
+            write_section(out, &(ROUTES, routes))?;
+        }
         let users = self.users.iter().map(|(jid, user)| (jid.as_str(), user));
         let users: Vec<_> = users.collect();
         each_module!(M => self.write_module::<M>(&users, out)?);
@@ -148,6 +153,10 @@ impl Router {
                 return Ok(router);
             }
             let (tag, version): (String, u32) = section.value()?;
+            if (tag.as_str(), version) == ROUTES {
+                router.restore_routes(section.last_value()?)?;
+                continue;
+            }
             let known = each_module!(M => tag == M::NAME && router.read_module::<M>(version, &mut section)?);
             if !known.contains(&true) {
                 return Err(invalid(Newer::new("section version", version)));

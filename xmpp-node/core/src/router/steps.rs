@@ -10,7 +10,7 @@ pub enum Step<'a> {
     Restart,
     /// A command, and the node that proposed it.
     Command(&'a Command<'a>, NodeRun),
-    /// One stanza of the current [`Command::Stanzas`]. If it is skipped, its sender gets `internal-server-error`.
+    /// One stanza of the current [`Command::Stanzas`] or [`Command::Remote`]. If it is skipped, its sender gets `internal-server-error`.
     Stanza(&'a [u8]),
 }
 
@@ -50,6 +50,8 @@ impl Command<'_> {
                 match self {
                     $(Self::$of_session { session, .. } => (stringify!($of_session), Some(*session)),)*
                     $(Self::$other { .. } => (stringify!($other), None),)*
+                    Self::Remote { local, remote, .. } => ("Remote", Some(SessionId::of_route(local, remote))),
+                    Self::Route { route, .. } => ("Route", Some(*route)),
                     Self::Module(command) => command.summary(),
                 }
             };

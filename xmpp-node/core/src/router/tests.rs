@@ -24,6 +24,7 @@ mod password;
 mod pep;
 mod push;
 mod recovery;
+mod remote;
 mod renames;
 mod rooms;
 mod routing;
@@ -431,6 +432,20 @@ fn check_rooms(router: &Router) {
     }
 }
 
+/// Checks that the policy allows a route, and that all in its queue belongs to its pair.
+fn check_route(router: &Router, session: &Session, local: &str) {
+    use crate::modules::federation::{Access, access};
+    let remote = session.name.as_str();
+    assert_ne!(access(router, local, remote), Access::Closed);
+    for item in session.queue.items() {
+        let ends = [item.stanza.from(), item.to()].map(Option::unwrap_or_default);
+        assert_eq!(
+            ends.each_ref().map(|it| super::routes::domain_of(it)),
+            [local, remote]
+        );
+    }
+}
+
 /// Checks the invariants of the state (see the documentation of [`super`]), and everything that is
 /// derived from other parts of the state.
 pub(super) fn check(router: &Router) {
@@ -461,8 +476,9 @@ fn check_consistency(router: &Router) {
         assert!(newcomer.is_none_or(newest), "who waits is there");
         let bridge = router.bridge(session.name.as_str());
         let shared = bridge.is_some_and(Bridge::is_shared);
+        let local = session.route().map(|it| it.local.as_str());
         assert!(
-            names.insert(&session.name) || shared,
+            names.insert((&session.name, local)) || shared,
             "a name has one session"
         );
         assert_eq!(
@@ -475,6 +491,9 @@ fn check_consistency(router: &Router) {
             let user = user.expect("a session has a user");
             let resource = session.name.resource().expect("a resource");
             user.sessions.get(resource).copied()
+        } else if let Some(local) = local {
+            check_route(router, session, local);
+            Some(SessionId::of_route(local, session.name.as_str()))
         } else {
             let mut sessions = bridge.expect("a session has a bridge").sessions();
             sessions.find(|other| *other == id)
@@ -516,7 +535,7 @@ fn check_consistency(router: &Router) {
                 "what nobody resumes is handed over"
             );
         }
-        if session.attached.is_none() {
+        if session.attached.is_none() && local.is_none() {
             detached.push((id, session.epoch));
             assert_eq!(session.newcomer, None, "a free name is given at once");
             assert!(
@@ -594,6 +613,7 @@ fn check_consistency(router: &Router) {
     }
     assert_eq!(router.queued_bytes(), bytes);
     assert_eq!(router.copies, copies);
+    assert_eq!(router.routes, router.count_routes());
     check_rooms(router);
     shares::check_holders(router);
     let counted = each_module!(M => router.count::<M>());

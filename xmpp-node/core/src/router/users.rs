@@ -246,10 +246,17 @@ impl Router {
     }
 
     /// The session that receives what is sent to an address: the session of a client with this full
-    /// address, or the session of the bridge that the address belongs to.
-    pub(super) fn session_of(&mut self, address: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
+    /// address, the session of the bridge that the address belongs to, or a route, which is opened if need be.
+    pub(super) fn session_of(
+        &mut self,
+        address: &Jid,
+        stanza: &RoutedStanza,
+        context: &mut Context,
+    ) -> Option<SessionId> {
         if !self.is_local(address.domain()) {
-            let bridge = self.bridges.get(address.domain())?;
+            let Some(bridge) = self.bridges.get(address.domain()) else {
+                return self.route_for(address.as_str(), stanza, context).ok();
+            };
             return match bridge.is_shared() {
                 true => self.shared_session_for(address.domain(), stanza),
                 false => bridge.session,

@@ -53,10 +53,13 @@ impl Observer for Metering<'_> {
         };
         let stanzas = match command {
             // These follow from what others send, and nobody must be able to get a recipient throttled.
-            Command::Acknowledge { .. } | Command::Condense { .. } | Command::Poll { .. } => {
+            Command::Acknowledge { .. }
+            | Command::Condense { .. }
+            | Command::Poll { .. }
+            | Command::Route { .. } => {
                 return true;
             }
-            Command::Stanzas { count, .. } => *count,
+            Command::Stanzas { count, .. } | Command::Remote { count, .. } => *count,
             _ => 0,
         };
         self.running = command.summary().1.map(|session| Running {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
-use xmpp_core::router::NodeRun;
+use xmpp_core::router::{NodeRun, Session};
 
 use super::{Consensus, rpc};
 
@@ -35,7 +35,7 @@ impl FailureDetector {
         self.undecided
     }
 
-    /// The runs that are lost to this leader, and still have sessions.
+    /// The runs that are lost to this leader, and still have sessions, or answer the lookups of routes.
     pub(super) fn suspects(&mut self, consensus: &Consensus, now: Instant) -> Vec<NodeRun> {
         let members = consensus.members().into_iter().map(|(id, _)| id);
         let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
@@ -48,8 +48,9 @@ impl FailureDetector {
             let run = router.node(*node)?.run;
             let at = NodeRun { node: *node, run };
             let mut sessions = router.sessions();
+            let receives = |it: &Session| it.route().is_some_and(|it| it.receiver == Some(at));
             sessions
-                .any(|(_, it)| it.attached == Some(at))
+                .any(|(_, it)| it.attached == Some(at) || receives(it))
                 .then_some(at)
         };
         self.lost.iter().filter_map(suspect).collect()

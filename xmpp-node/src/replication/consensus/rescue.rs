@@ -206,7 +206,10 @@ impl Rescued {
                 stamp: item.stamp,
                 stanza_id: router.stanza_id(item.index, item.offset),
             });
-            waiting.recipients.insert(Arc::clone(&recipient));
+            let occupant = item.recipient().map(|it| Arc::from(it.as_str()));
+            waiting
+                .recipients
+                .insert(occupant.unwrap_or_else(|| Arc::clone(&recipient)));
         }
     }
 }

@@ -17,7 +17,7 @@ use super::{Shared, lock};
 #[derive(Debug)]
 pub(crate) struct Account {
     pub(super) class: Class,
-    /// The account of a guest's address.
+    /// The account of a guest's address, or of all remote domains.
     origin: Option<Arc<Self>>,
     shared: Arc<Shared>,
     window: Arc<Semaphore>,
@@ -44,6 +44,10 @@ pub(super) enum Class {
     Program,
     /// All guests from one address, which may be a whole company's.
     Origin,
+    /// A remote domain with its subdomains. It acts for many people, but is not trusted, so it pays for all of its work.
+    Remote,
+    /// All remote domains.
+    AllRemote,
 }
 
 impl Class {
@@ -53,6 +57,8 @@ impl Class {
             Self::Origin => (8, 25),
             Self::Guest(_) => (1000, 10),
             Self::Program => (10, 200),
+            Self::Remote => (8, 200),
+            Self::AllRemote => (4, 400),
         };
         Rate {
             one_in,
@@ -63,7 +69,8 @@ impl Class {
 
     const fn window(self) -> u32 {
         match self {
-            Self::Program => WIDE_WINDOW,
+            Self::Program | Self::Remote => WIDE_WINDOW,
+            Self::AllRemote => 2 * WIDE_WINDOW,
             Self::User | Self::Guest(_) | Self::Origin => WINDOW,
         }
     }
@@ -118,11 +125,11 @@ impl Account {
     }
 
     /// Waits until the sender may query the store. The first permit is kept until the answer is proposed. The second, which
-    /// guests and throttled senders get, is kept until it is applied. So few answers are under way when their cost becomes known.
+    /// guests, remote domains and throttled senders get, is kept until it is applied. So few answers are under way when their cost becomes known.
     pub(crate) async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
-        let query = match self.origin {
-            Some(_) => &self.shared.guest_query,
-            None => self.query.get_or_init(|| Arc::new(Semaphore::new(1))),
+        let query = match self.is_guest() {
+            true => &self.shared.guest_query,
+            false => self.queries(1),
         };
         loop {
             if let Some(lane) = self.throttle(Estimate::REQUEST).await {
@@ -130,12 +137,31 @@ impl Account {
             }
             let place = Arc::clone(query).acquire_owned().await.ok();
             if self.wait(Estimate::REQUEST).is_zero() {
-                return if self.origin.is_some() {
-                    [None, place]
-                } else {
-                    [place, None]
+                return match &self.origin {
+                    Some(_) if self.is_guest() => [None, place],
+                    Some(all) => {
+                        let shared = Arc::clone(all.queries(REMOTE_QUERIES));
+                        [place, shared.acquire_owned().await.ok()]
+                    }
+                    None => [place, None],
                 };
             }
+        }
+    }
+
+    fn queries(&self, most: usize) -> &Arc<Semaphore> {
+        self.query.get_or_init(|| Arc::new(Semaphore::new(most)))
+    }
+
+    fn is_guest(&self) -> bool {
+        matches!(self.class, Class::Guest(_))
+    }
+
+    /// The window that it shares with all guests, or with all remote domains.
+    fn common_window(&self) -> Option<&Arc<Semaphore>> {
+        match self.is_guest() {
+            true => Some(&self.shared.guests),
+            false => self.origin.as_ref().map(|it| &it.window),
         }
     }
 
@@ -180,8 +206,8 @@ impl Account {
     /// Returns whether the bucket is in debt afterwards.
     fn pay(&self, cost: Cost, now: Instant) -> bool {
         let (work, shown) = match self.class {
-            Class::User | Class::Origin => (cost.total(), cost.time),
-            Class::Guest(_) => (cost.total(), Duration::ZERO),
+            Class::User | Class::Origin | Class::Remote => (cost.total(), cost.time),
+            Class::Guest(_) | Class::AllRemote => (cost.total(), Duration::ZERO),
             Class::Program => (cost.excess(), cost.time),
         };
         let (mut usage, rate) = (lock(&self.usage), self.class.rate());
@@ -229,13 +255,13 @@ impl Claim {
                 .ok()
         };
         let mut permits = Permits::from(take(&self.account.window)?);
-        if self.account.origin.is_some() {
-            permits.extend([take(&self.account.shared.guests)?]);
+        if let Some(common) = self.account.common_window() {
+            permits.extend([take(common)?]);
         }
         Some(permits)
     }
 
-    /// Waits for the permits, and for the turn in a `room`. The window of guests comes last, so that nobody holds it while waiting.
+    /// Waits for the permits, and for the turn in a `room`. The common window comes last, so that nobody holds it while waiting.
     pub(crate) async fn acquire<F: Future<Output = Option<OwnedSemaphorePermit>>>(
         self,
         room: impl Fn() -> F,
@@ -245,13 +271,13 @@ impl Claim {
         loop {
             let lane = self.account.throttle(self.estimate).await;
             let room = room().await;
-            let guests = match lane.is_none() && self.account.origin.is_some() {
-                true => take(&self.account.shared.guests).await.ok(),
-                false => None,
+            let common = match self.account.common_window().filter(|_| lane.is_none()) {
+                Some(window) => take(window).await.ok(),
+                None => None,
             };
             // The bucket may have been emptied during these waits.
             if lane.is_some() || self.account.wait(self.estimate).is_zero() {
-                return Permits([own, lane, room, guests].into_iter().flatten().collect());
+                return Permits([own, lane, room, common].into_iter().flatten().collect());
             }
         }
     }
@@ -295,5 +321,7 @@ impl Extend<OwnedSemaphorePermit> for Permits {
     }
 }
 
+/// The queries of the store that all remote domains may have under way.
+const REMOTE_QUERIES: usize = 4;
 /// An idle sender with less recent CPU time is forgotten.
 const NOTABLE: Duration = Duration::from_millis(1);

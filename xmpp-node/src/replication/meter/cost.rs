@@ -78,7 +78,10 @@ const fn delivery(stanzas: u64, bytes: u64) -> u64 {
 /// Whether the server answers an IQ itself.
 pub(super) fn is_for_server(router: &Router, stanza: &Stanza) -> bool {
     let to = stanza.to.as_ref();
-    to.is_none_or(|to| to.is_bare() && router.bridge(to.domain()).is_none())
+    to.is_none_or(|to| {
+        let is_elsewhere = router.is_remote(to.domain()) && !router.is_service(to.domain());
+        to.is_bare() && router.bridge(to.domain()).is_none() && !is_elsewhere
+    })
 }
 
 /// What a command has cost.

@@ -234,6 +234,7 @@ fn names<'a>(router: &'a Router, command: &Command<'a>) -> (&'static str, &'a st
     let (name, session) = command.summary();
     let sender = match *command {
         Command::Bind { domain: it, .. }
+        | Command::Remote { remote: it, .. }
         | Command::BindResource { username: it, .. }
         | Command::BindTemporary { username: it, .. } => it,
         _ => session

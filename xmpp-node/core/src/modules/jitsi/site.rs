@@ -192,7 +192,7 @@ impl Site {
     pub(super) fn confine(&self, router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
         let home = router
             .session(envelope.sender)
-            .filter(|_| envelope.from_client)?
+            .filter(|_| envelope.origin.is_client())?
             .name
             .domain();
         let is_participant = self.has_participants_at(home) && router.is_temporary(envelope.sender);

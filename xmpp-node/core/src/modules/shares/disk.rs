@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{DAY, Shares, aging, daily_quota};
 use crate::error::StanzaCondition;
-use crate::router::{Budget, Command, Effects, Held, Level, ModuleCommand, Pool, Priority, Router};
+use crate::router::{
+    Budget, Command, Effects, Held, Level, ModuleCommand, Party, Pool, Priority, Router,
+};
 
 /// The disk of one node, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,8 +47,8 @@ pub(super) fn record(cx: &mut Effects<'_>, node: u64, disk: Disk) {
 }
 
 /// Checks the share of the sender on the disk with the most free space: one full disk must not refuse anybody.
-pub(super) fn check(cx: &Effects<'_>) -> Result<(), StanzaCondition> {
-    let (usage, payer) = (cx.usage(), cx.payer());
+pub(super) fn check(cx: &Effects<'_>, payer: &Party) -> Result<(), StanzaCondition> {
+    let usage = cx.usage();
     let disks = usage.disks.values().map(|(_, disk)| *disk);
     let Some(Disk { used, free }) = disks.max_by_key(|it| it.free) else {
         return Ok(());

@@ -197,11 +197,11 @@ pub(super) fn begin(
         };
         let (payer, number) = (cx.payer().clone(), journal(cx).counters.1 + 1);
         let held = cx.usage().lookups.tally.of(&payer);
-        // Anybody can add guests, so only one lookup of each is outside their share.
-        let is_granted = if payer == Party::Guests {
-            count == 0
-        } else {
-            own < always
+        // Anybody can add guests, so only one lookup of each is outside their share. A remote domain can add routes.
+        let is_granted = match payer {
+            Party::Guests => count == 0,
+            Party::Remote(_) => false,
+            Party::User(_) | Party::Service(_) | Party::Server => own < always,
         };
         if !is_granted {
             cx.check_share(pool, (&payer, held), Priority::Normal)?;

@@ -89,7 +89,7 @@ fn request(
     let refusal = |condition, text| SlotError(condition, text, Xml::default());
     let sender = cx
         .jid_of(envelope.sender)
-        .filter(|it| match envelope.from_client {
+        .filter(|it| match envelope.origin.is_client() {
             true => !cx.is_temporary(envelope.sender),
             false => cx.level() >= Level::V0_4 && cx.bridge(it.domain()).is_some(),
         });

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::router::{
-    BridgeLimits, Domain, Level, LimitChange, Limits, ModuleCommand, Newer, Poll, SessionId,
-    TokenClaims,
+    BridgeLimits, Domain, Level, LimitChange, Limits, ModuleCommand, Newer, Poll, RouteStep,
+    SessionId, TokenClaims,
 };
 
 /// One change for `apply` to decide on.
@@ -300,6 +300,24 @@ pub enum Command<'a> {
     },
     /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come. Needs level 5.
     Tick,
+    /// The next stanzas from another server, packed as in [`Self::Stanzas`]. With none, that server has just connected. Needs level 6.
+    Remote {
+        /// The local domain of the verified pair.
+        local: &'a str,
+        /// The remote domain.
+        remote: &'a str,
+        /// The number of stanzas.
+        count: u32,
+        /// The number of bytes that follow the command.
+        len: u32,
+    },
+    /// A node claims a route, or reports on its link. Needs level 6.
+    Route {
+        /// The session of the route.
+        route: SessionId,
+        /// What has happened.
+        step: RouteStep,
+    },
 }
 
 /// What the node knows of a client that wants to be an anonymous user.
@@ -316,7 +334,7 @@ pub struct AnonymousClaims<'a> {
 
 /// The places in the enum of [`Command::Module`], and of the last command.
 const MODULE: u32 = 30;
-const LAST: u32 = 35;
+const LAST: u32 = 37;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -338,6 +356,19 @@ impl Command<'_> {
     #[must_use]
     pub fn encode(&self) -> Bytes {
         Bytes::from(postcard::to_stdvec(self).expect("every command can be encoded"))
+    }
+
+    /// Whether it can add or remove a domain, a bridge or a service.
+    pub(crate) fn may_change_names(&self) -> bool {
+        matches!(
+            self,
+            Self::PutBridge { .. }
+                | Self::RemoveBridge { .. }
+                | Self::PutDomain { .. }
+                | Self::ServeRooms { .. }
+                | Self::Module(_)
+                | Self::Tick
+        )
     }
 }
 
@@ -365,7 +396,7 @@ pub(crate) fn next_command<'a>(
     let read = postcard::take_from_bytes::<Command<'a>>(commands);
     let (command, rest) = read.map_err(|_| unknown(commands))?;
     let len = match command {
-        Command::Stanzas { len, .. } => len as usize,
+        Command::Stanzas { len, .. } | Command::Remote { len, .. } => len as usize,
         Command::Raise { to } => {
             // Nobody could follow the rules of a level that is unknown here.
             to.supported()?;

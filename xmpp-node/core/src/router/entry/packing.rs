@@ -16,7 +16,7 @@ use crate::stanza::{Kind, RoutedStanza, Stanza};
 
 const STANZA_HEADER: usize = 12;
 
-/// Collects stanzas of one session for one [`Command::Stanzas`].
+/// Collects stanzas of one session for one [`Command::Stanzas`] or [`Command::Remote`].
 #[derive(Debug, Default)]
 pub struct StanzaPacker {
     out: BytesMut,
@@ -77,6 +77,18 @@ impl StanzaPacker {
             .encode(),
             packed,
         )
+    }
+
+    /// Like [`Self::finish`], for stanzas from another server.
+    pub fn finish_remote(&mut self, local: &str, remote: &str) -> (Bytes, Bytes) {
+        let packed = self.out.split().freeze();
+        let command = Command::Remote {
+            local,
+            remote,
+            count: std::mem::take(&mut self.count),
+            len: packed.len() as u32,
+        };
+        (command.encode(), packed)
     }
 }
 

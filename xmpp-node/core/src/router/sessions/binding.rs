@@ -101,6 +101,7 @@ impl Router {
             slots: SessionSlots::default(),
             limits,
             shared: shared.then(Box::default),
+            route: None,
         };
         self.sessions.insert(newcomer.session, session);
         context.events.push(ApplyEvent::Served(newcomer.session));
@@ -236,6 +237,9 @@ impl Router {
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
+        if session.route.is_some() {
+            return self.detach_route(id, context);
+        }
         if session.is_client() && !session.managed {
             return self.end_client(id, context);
         }
@@ -260,6 +264,7 @@ impl Router {
     }
 
     pub(crate) fn detach_node(&mut self, at: NodeRun, context: &mut Context) {
+        self.forget_receivers(|it| it == at);
         let waiting: Vec<SessionId> = self.contested.iter().copied().collect();
         for id in waiting {
             let newcomer = self.sessions.get(&id).and_then(|session| session.newcomer);

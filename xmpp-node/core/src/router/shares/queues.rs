@@ -1,4 +1,4 @@
-//! The shares of clients as senders: in the queue of one recipient, and in all queues together.
+//! The shares of clients and other servers as senders: in the queue of one recipient, and in all queues together.
 //!
 //! A stanza is charged only while its queue, or all queues together, are more than an eighth full. It then stays charged until it has
 //! its outcome, also if it moves to another queue. Bridges have no share as senders: administrators limit them.
@@ -23,7 +23,7 @@ impl Effects<'_> {
     ) -> Result<(), StanzaCondition> {
         let (position, cost) = ((item.index, item.offset), item.cost());
         let mut leased = None;
-        if self.context.cause.from_client
+        if self.context.cause.is_charged
             && let Some(session) = self.session(to)
         {
             let (accepted, relayed) = session.queue.accepted_load();
@@ -33,17 +33,23 @@ impl Effects<'_> {
                 accepted.without(relayed)
             };
             let limits = session.queue_limits(&self.limits);
-            let is_idle = session.attached.is_some() && load.bytes + cost < IDLE_QUEUE;
-            if is_contended(load, limits) || !is_idle && self.state_budget().is_contended() {
-                let keeps_up = session.attached.is_some() && load.bytes < SHORT_QUEUE;
+            let (is_connected, pool) = match session.route() {
+                Some(route) => (route.is_connected, ("routes", self.route_budget())),
+                None => (session.attached.is_some(), ("queues", self.state_budget())),
+            };
+            let is_idle = is_connected && load.bytes + cost < IDLE_QUEUE;
+            if is_contended(load, limits) || !is_idle && pool.1.is_contended() {
                 self.check_flow(session.name.bare_str(), load, limits)?;
-                self.check_sender(keeps_up)?;
+                self.check_sender(pool, is_connected && load.bytes < SHORT_QUEUE)?;
                 leased = Some(session.name.clone());
             }
         }
         if self.router.enqueue(to, item, self.context).is_err() {
             return Err(self.exceeds(match self.has_space_in_state(to, cost, true) {
                 true => "The queue of the recipient is full",
+                false if self.is_route(to) => {
+                    "The share of the remote domain in the budget `routes` is used up"
+                }
                 false => "The share of the recipient in the budget `queues` is used up",
             }));
         }
@@ -62,7 +68,7 @@ impl Effects<'_> {
         let Some(user) = self
             .users
             .get(jid)
-            .filter(|_| self.context.cause.from_client)
+            .filter(|_| self.context.cause.is_charged)
         else {
             return Ok(());
         };
@@ -70,8 +76,8 @@ impl Effects<'_> {
             user.offline.load(),
             (self.limits.queue_stanzas.into(), self.limits.queue_bytes),
         );
-        // The queue counts senders by `from`, which changes with each guest, and with each room that invites.
-        if *self.payer() == Party::Guests
+        // The queue counts senders by `from`, which changes with each guest, each remote name, and each room that invites.
+        if matches!(self.payer(), Party::Guests | Party::Remote(_))
             || is_contended(load, limits)
             || self.state_budget().is_contended()
         {
@@ -80,7 +86,7 @@ impl Effects<'_> {
             if !self.has_share(jid, own + item.cost(), self.offline_budget().limit) {
                 return Err(self.flow_exceeded());
             }
-            self.check_sender(false)?;
+            self.check_sender(("queues", self.state_budget()), false)?;
             self.lease((item.index, item.offset), jid.as_str(), item.cost());
         }
         Ok(())
@@ -107,18 +113,24 @@ impl Effects<'_> {
             Party::Guests => {
                 "The share of all anonymous users in the queue of the recipient is used up"
             }
+            Party::Remote(_) => {
+                "The share of one remote domain in the queue of the recipient is used up"
+            }
             _ => "The share of one sender in the queue of the recipient is used up",
         })
     }
 
-    fn check_sender(&self, recipient_keeps_up: bool) -> Result<(), StanzaCondition> {
-        let Budget { used, limit } = self.state_budget();
+    fn check_sender(
+        &self,
+        (name, Budget { used, limit }): (&'static str, Budget),
+        recipient_keeps_up: bool,
+    ) -> Result<(), StanzaCondition> {
         let (limit, priority) = match recipient_keeps_up {
             true => (limit, Priority::Conference),
             false => (limit / 4 * 3, Priority::Normal),
         };
         let pool = Pool {
-            name: "queues",
+            name,
             budget: Budget { used, limit },
             has_reserve: false,
         };

@@ -13,8 +13,8 @@ type Top = Vec<(String, u64)>;
 impl Router {
     /// The `count` largest holders of each shared limit at the time `now`, in milliseconds since 1970. It visits all users.
     ///
-    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and
-    /// `daily_quota`. Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, or [`GUESTS`].
+    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `routes`, `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and
+    /// `daily_quota`. Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a remote domain, or [`GUESTS`].
     #[must_use]
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
         let users: Vec<_> = self.users.iter().collect();
@@ -51,7 +51,14 @@ impl Router {
             ("disk", top(usage.earlier_rows.parties(), count)),
             ("daily_quota", top(today, count)),
         ];
-        budgets.into_iter().flatten().chain(others).collect()
+        let routes = Some(("routes", top(self.routes.holders(), count)));
+        let routes = routes.filter(|_| self.route_count() > 0);
+        budgets
+            .into_iter()
+            .flatten()
+            .chain(others)
+            .chain(routes)
+            .collect()
     }
 
     fn top_of<M: Listed>(&self, users: &[(BareJid<'_>, &User)], count: usize) -> Top {

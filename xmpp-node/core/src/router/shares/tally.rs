@@ -9,6 +9,9 @@ use crate::jid::BareJid;
 use crate::router::{Shared, checksum};
 use crate::shared_map::SharedMap;
 
+/// Stands among the domains for all remote parties.
+const REMOTE: &str = "*";
+
 /// The amounts of parties and of domains. None of them is 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tally {
@@ -19,10 +22,7 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(crate) fn of(&self, party: &Party) -> Held {
-        let domain = match party {
-            Party::User(jid) => self.domains.get(jid.domain()),
-            Party::Guests | Party::Service(_) | Party::Server => None,
-        };
+        let domain = domain_of(party).and_then(|it| self.domains.get(it));
         Held {
             own: self.named(party.name()),
             domain: domain.copied().unwrap_or(0),
@@ -58,8 +58,8 @@ impl Tally {
 
     /// Replaces one amount by another in the sums of a party and its domain.
     pub(crate) fn change(&mut self, party: &Party, sizes: (u64, u64)) {
-        if let Party::User(jid) = party {
-            change(&mut self.domains, &mut self.checksum, jid.domain(), sizes);
+        if let Some(domain) = domain_of(party) {
+            change(&mut self.domains, &mut self.checksum, domain, sizes);
         }
         if *party != Party::Server {
             self.change_named(party.name(), sizes);
@@ -77,6 +77,14 @@ impl Tally {
             true => self.change_named(GUESTS, sizes),
             false => change(&mut self.domains, &mut self.checksum, user.domain(), sizes),
         }
+    }
+}
+
+fn domain_of(party: &Party) -> Option<&str> {
+    match party {
+        Party::User(jid) => Some(jid.domain()),
+        Party::Remote(_) => Some(REMOTE),
+        Party::Guests | Party::Service(_) | Party::Server => None,
     }
 }
 

@@ -179,6 +179,7 @@ impl<S, U> Metadata<S, U> {
                 polling: None,
                 slots: SessionSlots::default(),
                 shared: it.shared.map(|shared| Box::new(shared.restored())),
+                route: None,
             };
             to_session(&mut session, it.added);
             router

@@ -10,6 +10,7 @@ use crate::modules::descriptions;
 /// The modules that each module uses. A module may only use those in earlier rows, so there is no cycle. To reach a module in a later
 /// row, use a hook.
 const ALLOWED: &[(&str, &str)] = &[
+    ("federation", ""),
     ("ping", ""),
     ("time", ""),
     ("extdisco", ""),
@@ -89,10 +90,15 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/legacy/snapshot", "muc"),
     ("router/quota", "sizing"),
     ("router/recovery", "erasure store"),
+    ("router/routes", "federation"),
+    ("router/routes/receiving", "federation"),
+    ("router/routes/sending", "federation"),
+    ("router/routes/table", "federation"),
+    ("router/routes/trimming", "federation"),
     ("router/routing", "sleep"),
     ("router/sessions/binding", "abuse sleep"),
     ("router/sessions/clients", "sleep"),
-    ("router/shares", "shares"),
+    ("router/shares", "federation shares"),
     ("router/shares/report", "shares store upload"),
     ("router/users", "incarnation"),
     ("router/users/offline", "offline"),

@@ -84,7 +84,11 @@ fn what_a_newer_release_wrote_is_called_that() {
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    let command = Command::Tick.encode()[0] + 1;
+    let last = Command::Route {
+        route: id(1),
+        step: RouteStep::Claim { epoch: 0 },
+    };
+    let command = last.encode()[0] + 1;
     let module = [
         &[Command::TellDepartures.encode()[0] + 1, 3][..],
         b"new",

@@ -78,6 +78,8 @@ fn used() -> Place {
     use_moving_in(&mut place);
     incarnations::use_administration(&mut place);
     invitations::use_invitations(&mut place);
+    let block = crate::modules::federation::Change::Block("spam.test".to_owned(), true);
+    place.harness.change_federation(vec![block]);
     let dan = erasure::Target::User(accounts::jid("dan"));
     let schedule = erasure::Command::Schedule(dan, 1 << 40);
     place.harness.propose(1, &schedule.into());

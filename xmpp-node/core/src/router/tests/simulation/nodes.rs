@@ -154,7 +154,11 @@ impl Node {
                 ApplyEvent::Probe(session) => {
                     self.probes.insert(session);
                 }
-                ApplyEvent::Session(_) | ApplyEvent::Served(_) | ApplyEvent::Configured { .. } => {}
+                ApplyEvent::Session(_)
+                | ApplyEvent::Served(_)
+                | ApplyEvent::Configured { .. }
+                | ApplyEvent::RouteWaits
+                | ApplyEvent::FederationChanged => {}
             }
         }
         self.trim();

@@ -1,0 +1,128 @@
+//! The settings of federation, and the policy that follows from them. The kernel (`router::routes`) queues and receives the stanzas.
+//!
+//! A *pair* is a local and a remote domain. The local one is a domain of users, a room service that an administrator has opened, or
+//! a bridge that an administrator has named. Services and bridges follow the [`Policy`] of the domain above them.
+//!
+//! Bounds: [`MAX_LISTED`], [`MAX_AUTHORITY_BYTES`] and [`MAX_NETWORKS`].
+
+mod policy;
+mod settings;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::policy::{
+    Access, access, is_blocked, is_enabled, local_domains, party_name, policy, refusal,
+};
+pub(crate) use self::policy::{Denial, is_listed, registered_domain};
+pub use self::settings::{
+    Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
+};
+use crate::module::{Module, Stored};
+use crate::router::{
+    ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum, checksum_numbers,
+};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Federation(());
+
+const THIS: Federation = Federation(());
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct State {
+    settings: Shared<Settings>,
+    /// The checksum of the settings, or 0 before their first change.
+    checksum: u64,
+    generation: u64,
+    was_enabled: bool,
+}
+
+/// Changes the settings. If one change is refused, none is made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Command(pub Vec<Change>);
+
+/// The settings in force.
+#[must_use]
+pub fn settings(router: &Router) -> &Settings {
+    &router.state(THIS).settings
+}
+
+/// A number that changes whenever the settings do.
+#[must_use]
+pub fn generation(router: &Router) -> u64 {
+    router.state(THIS).generation
+}
+
+/// The counts of all routes since the cluster was initialised.
+#[must_use]
+pub fn totals(router: &Router) -> RouteTotals {
+    router.route_totals()
+}
+
+/// Whether federation is enabled, or has ever been.
+pub(crate) fn was_enabled(router: &Router) -> bool {
+    router.state(THIS).was_enabled
+}
+
+/// Forgets the settings of domains, services and bridges that no longer exist, so that a new one with such a name starts closed.
+pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
+    let mut new = settings(cx).clone();
+    new.domains.retain(|name, _| cx.is_local(name));
+    new.services.retain(|it| policy::is_room_service(cx, it));
+    new.bridges.retain(|it| cx.bridge(it).is_some());
+    replace(cx, new);
+}
+
+fn replace(cx: &mut Effects<'_>, new: Settings) {
+    if new == *settings(cx) {
+        return;
+    }
+    cx.change_state(THIS, |it| {
+        it.checksum = checksum(&new);
+        it.generation += 1;
+        it.was_enabled |= new.is_enabled();
+        it.settings = new.into();
+    });
+}
+
+impl Stored for State {
+    /// Only administrators add to it, within fixed limits.
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        match self.generation {
+            0 => 0,
+            _ => checksum_numbers([self.checksum, self.generation, self.was_enabled.into()]),
+        }
+    }
+}
+
+impl Module for Federation {
+    const SINCE: Level = Level::V0_4;
+
+    type State = State;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn command(cx: &mut Effects<'_>, Command(changes): Command) -> Result<(), ConfigureError> {
+        let mut new = settings(cx).clone();
+        for change in changes {
+            new.change(cx, change)?;
+        }
+        new.check_size()?;
+        let before = generation(cx);
+        replace(cx, new);
+        if generation(cx) != before {
+            cx.apply_federation_policy();
+        }
+        Ok(())
+    }
+
+    fn digest_configuration(state: &State, digest: &mut Digest) {
+        if *state.settings != Settings::default() {
+            digest.add(&state.checksum);
+        }
+    }
+}

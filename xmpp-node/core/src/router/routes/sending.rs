@@ -1,0 +1,156 @@
+//! Chooses the route of a stanza, and queues it there.
+//!
+//! Every stanza that enters the queue of a route passes [`Router::enqueue_routed`]. It takes the pair from the stanza's own addresses
+//! and checks the policy, so no module can put a stanza on the link of another pair, which would make the remote server end that link.
+//!
+//! # Bounds
+//! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside the space of users. The routes to one
+//! registered domain may hold as much as is still free of three quarters of it, and the last quarter is for domains with short queues.
+
+use super::domain_of;
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::module::Outcome;
+use crate::modules::federation::{self, Access, Denial, registered_domain};
+use crate::router::quota::{fits, fits_halves};
+use crate::router::{ApplyEvent, Budget, Context, Effects, Item, Position, Router, SessionId};
+use crate::stanza::{Kind, RoutedStanza};
+
+/// A registered domain for which fewer bytes wait keeps up.
+const SHORT_QUEUES: u64 = 16 << 10;
+
+impl Router {
+    /// Routes an accepted stanza to a domain that is not local.
+    pub(in crate::router) fn route_to_remote(
+        &mut self,
+        sender: SessionId,
+        stanza: &RoutedStanza,
+        context: &mut Context,
+    ) -> Outcome {
+        match self.route_for(&stanza.to().unwrap_or_default(), stanza, context) {
+            Ok(route) => self.deliver(sender, route, stanza.clone(), context),
+            Err((condition, None)) => Outcome::Error(condition),
+            Err((condition, Some(text))) => Outcome::Explained(condition, text),
+        }
+    }
+
+    /// The route of a stanza to this address. A new one counts against the sender whose stanza is being applied.
+    pub(in crate::router) fn route_for(
+        &mut self,
+        to: &str,
+        stanza: &RoutedStanza,
+        context: &mut Context,
+    ) -> Result<SessionId, Denial> {
+        if !federation::was_enabled(self) {
+            return Err((StanzaCondition::RemoteServerNotFound, None));
+        }
+        let from = stanza.from().unwrap_or_default();
+        let (local, remote) = (domain_of(&from), domain_of(to));
+        if let Some(denial) = federation::refusal(self, local, remote)
+            && !(is_push_request(stanza) && federation::access(self, local, remote) == Access::Push)
+        {
+            return Err(denial);
+        }
+        if BareJid::of(&from).is_some_and(|it| self.is_anonymous(it)) {
+            let text = "Anonymous users cannot reach other servers";
+            return Err((StanzaCondition::NotAllowed, Some(text)));
+        }
+        let id = SessionId::of_route(local, remote);
+        if self.is_route(id) {
+            return Ok(id);
+        }
+        self.open_for_sender(local, remote, context)
+            .map_err(|text| (StanzaCondition::ResourceConstraint, Some(text)))
+    }
+
+    /// Queues an item for the remote domain of the route `to`, or returns it.
+    pub(in crate::router) fn enqueue_routed(
+        &mut self,
+        to: SessionId,
+        item: Item,
+        context: &mut Context,
+    ) -> Result<(), Item> {
+        let remote = self.sessions.get(&to).map(|it| it.name.as_str());
+        let id = item
+            .to()
+            .filter(|it| Some(domain_of(it)) == remote)
+            .and_then(|it| self.route_for(&it, &item.stanza, context).ok());
+        let Some((id, session)) = id.and_then(|id| Some((id, self.sessions.get(&id)?))) else {
+            return Err(item);
+        };
+        let (queue, cost) = (&session.queue, item.cost());
+        let own = queue.load().without(queue.accepted_load().0);
+        // One user with many contacts there must not take the space of replies and rooms.
+        let is_displaced =
+            !item.original && !fits_halves(session, &self.limits, own, cost, 2) && is_status(&item);
+        if is_displaced || !fits(session, &self.limits, self.level, &item) {
+            return Err(item);
+        }
+        let event = match session.attached {
+            Some(_) => Some(ApplyEvent::Session(id)),
+            None => queue.is_empty().then_some(ApplyEvent::RouteWaits),
+        };
+        let event = event.filter(|it| context.events.last() != Some(it));
+        context.events.extend(event);
+        context.traffic.queued += 1;
+        context.traffic.queued_bytes += cost;
+        self.queued_bytes += cost - self.copies.add(&item);
+        self.change_route_queue(id, |queue| queue.push(item));
+        Ok(())
+    }
+
+    /// Whether so many more bytes may wait for the remote domain of a route.
+    pub(in crate::router) fn has_space_in_routes(&self, id: SessionId, cost: u64) -> bool {
+        let Budget { used, limit } = self.route_budget();
+        let name = self.sessions.get(&id).map_or("", |it| it.name.as_str());
+        let held = self.routes.bytes_of(registered_domain(name));
+        let space = match held < SHORT_QUEUES {
+            true => limit,
+            false => limit / 4 * 3,
+        };
+        used + cost + held <= space
+            && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)
+    }
+}
+
+impl Effects<'_> {
+    /// Like [`Self::broadcast`] for a remote JID. The items of one route share the text too.
+    pub(crate) fn broadcast_to_route(
+        &mut self,
+        to: &Jid,
+        stanza: &RoutedStanza,
+        position: Position,
+    ) -> bool {
+        // The occupant needs the route, so it does not count against whoever speaks in the room.
+        let cause = std::mem::take(&mut self.context.cause);
+        let route = self.router.route_for(to.as_str(), stanza, self.context);
+        self.context.cause = cause;
+        let id = match route {
+            Ok(id) => id,
+            // If the pair is closed, its event follows.
+            Err((condition, _)) => return condition != StanzaCondition::ResourceConstraint,
+        };
+        let mut item = Item::for_all(stanza.clone(), position, self.now());
+        item.recipient = Some(Box::new(to.clone()));
+        let fits = self.has_space_for_broadcast(id, stanza, position)
+            && self.has_space_in_routes(id, item.cost())
+            && self.router.enqueue_routed(id, item, self.context).is_ok();
+        self.router.ledger.replies += u64::from(fits);
+        fits
+    }
+}
+
+/// Whether a stanza may be sent with [`Access::Push`].
+pub(super) fn is_push_request(stanza: &RoutedStanza) -> bool {
+    stanza.kind == Kind::Iq
+        && matches!(stanza.stanza_type().as_deref(), Some("get" | "set"))
+        && stanza.to().is_some_and(|to| BareJid::of(&to).is_none())
+}
+
+/// Whether an item only tells a contact whether a client is available. Presences in rooms have full JIDs as their recipients.
+pub(super) fn is_status(item: &Item) -> bool {
+    let stanza = &item.stanza;
+    stanza.kind == Kind::Presence
+        && stanza.can_wait()
+        && stanza.to().is_some_and(|to| !to.contains('/'))
+}

@@ -1,0 +1,163 @@
+//! Removes stanzas from the queue of a route that will not be delivered, and tells their senders why.
+//!
+//! Each failed attempt removes the IQs that have waited for a minute, and the presences that later ones replace. So nothing expires
+//! while a link lives, and no timer is needed.
+
+use std::collections::BTreeSet;
+
+use super::MINUTE;
+use super::sending::{is_push_request, is_status};
+use crate::error::StanzaCondition;
+use crate::module::Event;
+use crate::modules::federation::{self, Access};
+use crate::router::sessions::queue::Gone;
+use crate::router::{ApplyEvent, Context, Effects, Item, Router, SessionId};
+use crate::stanza::Kind;
+
+/// How long an IQ waits. Clients give up on an answer earlier, and a late push notification is of no use.
+const IQ_WAIT: u64 = MINUTE;
+
+impl Router {
+    pub(super) fn trim_route(
+        &mut self,
+        id: SessionId,
+        error: (StanzaCondition, &str),
+        context: &mut Context,
+    ) {
+        let now = context.stamp;
+        let is_late = |_, it: &Item| it.stanza.kind == Kind::Iq && it.stamp + IQ_WAIT <= now;
+        let late = self.take_routed(id, is_late, context);
+        self.return_routed(id, &late, error, context);
+
+        let Some(session) = self.sessions.get(&id) else {
+            return;
+        };
+        let items: Vec<&Item> = session.queue.items().collect();
+        let mut newer = BTreeSet::new();
+        let replaced: BTreeSet<usize> = (0..items.len())
+            .rev()
+            .filter(|at| is_status(items[*at]))
+            .filter(|at| !newer.insert((items[*at].stanza.from(), items[*at].stanza.to())))
+            .collect();
+        for item in self.take_routed(id, |at, _| replaced.contains(&at), context) {
+            self.end_lease(&item);
+            self.ledger.discarded += u64::from(item.original);
+        }
+    }
+
+    /// Removes the chosen items, and the link if there are any. The caller gives them their outcome.
+    pub(super) fn take_routed(
+        &mut self,
+        id: SessionId,
+        is_taken: impl Fn(usize, &Item) -> bool,
+        context: &mut Context,
+    ) -> Vec<Item> {
+        let has_any = self.sessions.get(&id).is_some_and(|session| {
+            let mut items = session.queue.items().enumerate();
+            items.any(|(at, item)| is_taken(at, item))
+        });
+        if !has_any {
+            return Vec::new();
+        }
+        self.detach_route(id, context);
+        let (mut taken, mut gone) = (Vec::new(), Gone::default());
+        self.change_route_queue(id, |queue| {
+            for (at, item) in queue.take().into_iter().enumerate() {
+                if is_taken(at, &item) {
+                    gone.cost += item.cost();
+                    gone.shared.extend(item.shared_text());
+                    taken.push(item);
+                } else {
+                    queue.push(item);
+                }
+            }
+        });
+        self.release(&gone);
+        if let Some(session) = self.sessions.get_mut(&id)
+            && let Some(route) = &mut session.route
+        {
+            session.epoch = session.epoch.wrapping_add(1);
+            route.careful_until = route.careful_until.min(session.queue.end());
+            context.events.push(ApplyEvent::RouteWaits);
+        }
+        taken
+    }
+
+    /// Bounces the first item, if it has this position. The others keep theirs.
+    pub(super) fn return_first(
+        &mut self,
+        id: SessionId,
+        position: u64,
+        error: (StanzaCondition, &str),
+        context: &mut Context,
+    ) {
+        let taken = self.change_route_queue(id, |queue| {
+            let first = queue.items().next().cloned();
+            let first = first.filter(|_| queue.confirmed() + 1 == position)?;
+            Some((first, queue.confirm(position)))
+        });
+        if let Some((item, gone)) = taken.flatten() {
+            self.release(&gone);
+            self.return_routed(id, &[item], error, context);
+        }
+    }
+
+    /// Answers items that have left the queue by an error with this reason.
+    pub(super) fn return_routed(
+        &mut self,
+        id: SessionId,
+        items: &[Item],
+        (condition, reason): (StanzaCondition, &str),
+        context: &mut Context,
+    ) {
+        let Some(remote) = self.jid_of(id).filter(|_| !items.is_empty()) else {
+            return;
+        };
+        self.routes.history.totals.returned += items.len() as u64;
+        if let Some(route) = self.route_mut(id) {
+            route.returned += items.len() as u64;
+        }
+        let text = format!("Cannot deliver to {remote}: {reason}");
+        for item in items {
+            self.bounce_explained(item, condition, &text, context);
+        }
+    }
+}
+
+impl Effects<'_> {
+    /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and nodes.
+    pub(crate) fn apply_federation_policy(&mut self) {
+        let (router, context) = (&mut *self.router, &mut *self.context);
+        let routes: Vec<(SessionId, Access)> = router
+            .routes()
+            .map(|(id, session, route)| {
+                let access = federation::access(router, &route.local, session.name.as_str());
+                (id, access)
+            })
+            .collect();
+        // This comes first, so that no error about a closed pair reaches a room that still has its occupants.
+        router.emit(Event::FederationChanged, context);
+        for (id, access) in routes {
+            // The change may have removed the cause of a failure.
+            if let Some(route) = router.route_mut(id) {
+                route.retry_soon();
+            }
+            if access == Access::Full {
+                continue;
+            }
+            let is_denied = |_, it: &Item| access == Access::Closed || !is_push_request(&it.stanza);
+            let items = router.take_routed(id, is_denied, context);
+            let error = (
+                StanzaCondition::NotAllowed,
+                "the federation policy of this server has changed",
+            );
+            router.return_routed(id, &items, error, context);
+            if access == Access::Closed {
+                router.end_route(id, context);
+            }
+        }
+        context
+            .events
+            .extend([ApplyEvent::FederationChanged, ApplyEvent::RouteWaits]);
+    }
+}
