@@ -12,7 +12,7 @@ import pytest
 
 from federated import MUC, RELEASES, World, archived, befriend, bodies, enter, new_room, subscription, world_of
 from person import Person, condition, shown
-from sites import Ours
+from sites import Ejabberd
 from test_push import PROPOSE, PUBSUB, form
 
 PAIRS = [pair for other in ("prosody", "ejabberd", "twin") for pair in (f"ours-{other}", f"{other}-ours")]
@@ -137,7 +137,12 @@ async def test_anybody_fetches_omemo_keys_and_contacts_learn_of_new_devices(worl
 
     await befriend(ann, bob)
     bob = await omemo_device(bob)
-    assert (await bob.expect(".//{*}device[@id='1']", "message")).get("from") == ann.bare
+    if isinstance(ann.site, Ejabberd):
+        # It sends no last item to a remote contact. The first ping follows its query for capabilities, and the second the answer.
+        await bob.ping(ann.domain)
+        await bob.ping(ann.domain)
+    else:
+        assert (await bob.expect(".//{*}device[@id='1']", "message")).get("from") == ann.bare
     await publish(ann, DEVICES, f"<list xmlns='{OMEMO}'><device id='1'/><device id='2'/></list>")
     assert (await bob.expect(".//{*}device[@id='2']", "message")).get("from") == ann.bare
 
@@ -158,13 +163,10 @@ async def test_a_blocked_contact_sees_nothing_and_reaches_nobody(world: World, p
     ann, bob = await world.namesakes(*pair.split("-"))
     await befriend(ann, bob)
     await ann.set(f"<block xmlns='urn:xmpp:blocking'><item jid='{bob.bare}'/></block>")
-    # ejabberd sends no such presence, and Prosody no error to other servers.
-    if isinstance(ann.site, Ours):
+    # ejabberd sends no such presence.
+    if not isinstance(ann.site, Ejabberd):
         await bob.presence_of(ann.jid, "unavailable")
-        assert condition(await bob.bounced(ann.jid)) == "service-unavailable"
-    else:
-        bob.write(ann.jid, "undeliverable")
-        await bob.ping(ann.domain)
+    assert condition(await bob.bounced(ann.bare)) == "service-unavailable"
     await ann.set(f"<unblock xmlns='urn:xmpp:blocking'><item jid='{bob.bare}'/></unblock>")
     await bob.tell(ann, "again")
     assert not await ann.has("{*}body[.='undeliverable']")
