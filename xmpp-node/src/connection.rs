@@ -29,6 +29,7 @@ mod invitations;
 mod lost;
 mod machine;
 mod outgoing;
+mod pacing;
 mod password_change;
 pub(crate) mod phones;
 pub(crate) mod polling;
@@ -65,15 +66,21 @@ use crate::security::sealing;
 use crate::security::tls::{addresses, validity};
 
 use authentication::{Pending, Question, anonymous};
+pub(crate) use bound::FREE_BYTES;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
-use ending::close;
+pub(crate) use ending::close;
+pub(crate) use fan_out::Turn;
 pub use fan_out::Turns;
+pub(crate) use flood::Flood;
 use machine::Machine;
-use outgoing::Outgoing;
+pub(crate) use outgoing::Outgoing;
+pub(crate) use pacing::pace;
+pub(crate) use rate_limit::RateLimit;
 pub use rate_limit::Rates;
 use session::ServedSession;
 pub use starttls::starttls;
+pub(crate) use window::Window;
 
 /// Room for one read from a peer that sends much.
 const READ_BYTES: usize = 16 * 1024;
@@ -269,13 +276,18 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     drop(share);
     let _ = timeout(
         CLOSE_TIMEOUT,
-        close(&mut reader, &mut writer, &mut connection),
+        close(
+            &mut reader,
+            &mut writer,
+            &mut connection.out,
+            connection.closed_by_peer,
+        ),
     )
     .await;
 }
 
 /// Waits until another peer needs the place of one that has not authenticated yet.
-async fn displaced(unauthenticated: Option<&Unauthenticated>) {
+pub(crate) async fn displaced(unauthenticated: Option<&Unauthenticated>) {
     match unauthenticated {
         Some(unauthenticated) => unauthenticated.displaced().await,
         None => std::future::pending().await,
@@ -283,7 +295,7 @@ async fn displaced(unauthenticated: Option<&Unauthenticated>) {
 }
 
 /// 128 random bits (RFC 6120, 4.7.3).
-fn stream_id() -> Result<String, sealing::SealingError> {
+pub(crate) fn stream_id() -> Result<String, sealing::SealingError> {
     Ok(format!("{:032x}", u128::from_le_bytes(sealing::random()?)))
 }
 

@@ -5,6 +5,7 @@
 pub mod admin;
 pub mod auth;
 pub mod connection;
+pub mod federation;
 pub mod node;
 pub mod observability;
 pub mod ports;

@@ -39,6 +39,7 @@ use xmpp_web::Site;
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
 use crate::connection::{StreamContext, Welcome};
+use crate::federation::Federation;
 use crate::node::settings::Settings;
 use crate::node::status::{Capacities, Since};
 use crate::observability::events::Event;
@@ -73,6 +74,7 @@ pub struct Node {
     pub(crate) settings: Arc<Settings>,
     pub(crate) consensus: Arc<Consensus>,
     pub(crate) streams: Arc<StreamContext>,
+    pub(crate) federation: Arc<Federation>,
     pub(crate) peers: Peers,
     pub(crate) identity: Mutex<Option<Identity>>,
     pub(crate) started: Instant,
@@ -192,11 +194,17 @@ impl Node {
             version = VERSION,
             "node"
         );
+        let federation = Federation::new(
+            Arc::clone(&streams),
+            settings.tls.shown(),
+            &settings.federation,
+        );
         let admission = Admission::new(admission_bounds(&settings.limits));
         Ok(Arc::new(Self {
             settings,
             consensus,
             streams,
+            federation,
             peers,
             identity: Mutex::new(Some(identity)),
             started: Instant::now(),

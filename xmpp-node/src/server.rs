@@ -3,6 +3,7 @@
 mod halted;
 mod health;
 mod pages;
+mod server_ports;
 mod starting;
 
 use std::collections::HashMap;
@@ -167,6 +168,7 @@ impl Node {
                 self.stop.clone(),
             ));
         }
+        self.spawn(tasks, |node| server_ports::run(node, shared.clone()));
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
         self.spawn(tasks, |_| files.run());

@@ -26,6 +26,7 @@ const LAYERS: &[(&str, &str)] = &[
         "passwords throttle key_file http_client jwt extdisco directory domains",
     ),
     ("connection", ""),
+    ("federation", ""),
     ("ports", "proxies upload bosh websocket http listener"),
     ("node", ""),
     ("admin", ""),

@@ -27,6 +27,7 @@
 
 mod browsers;
 mod check;
+mod federation;
 mod limits;
 mod proxies;
 mod store;
@@ -43,6 +44,7 @@ pub use self::check::{
     Bounds, Fault, bounds, cluster_id_fault, domain_fault, expected_users_fault,
     international_fault, name_fault, served_domain_fault,
 };
+pub use self::federation::{Federation, File};
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
 pub use self::proxies::{Listener, Network};
 pub use self::store::Store;
@@ -51,9 +53,8 @@ use crate::address::HostPort;
 use crate::dns_name;
 use crate::time::duration_text;
 
-/// A node's whole configuration file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+/// A node's configuration file without `[federation]`, which [`File`] adds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Config {
     /// The node's name and data directory.
     pub node: Node,
@@ -62,33 +63,27 @@ pub struct Config {
     /// The listener for components (Call Bridges).
     pub component: Component,
     /// The listeners for clients; disabled if absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub clients: Option<Clients>,
     /// The listener for other nodes.
     pub peer: Peer,
     /// The admin API, used by the operator and the command line.
-    #[serde(default)]
     pub admin: Admin,
     /// The listener for health checks and metrics.
-    #[serde(default)]
     pub metrics: Metrics,
     /// The listener for the web pages.
-    #[serde(default)]
     pub web: Web,
     /// Which cluster this node belongs to.
-    #[serde(default)]
     pub cluster: Cluster,
     /// The location of the embedded store.
-    #[serde(default, skip_serializing_if = "Store::is_default")]
+    #[serde(skip_serializing_if = "Store::is_default")]
     pub store: Store,
     /// Limits.
-    #[serde(default)]
     pub limits: Limits,
     /// Timeouts.
-    #[serde(default)]
     pub timing: Timing,
     /// STUN and TURN servers for clients.
-    #[serde(default, rename = "relay", skip_serializing_if = "Vec::is_empty")]
+    #[serde(rename = "relay", skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<Relay>,
 }
 

@@ -16,22 +16,22 @@ use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
 use super::completion::Completer;
 use super::context::rates;
-use super::fan_out::{Turn, is_large};
+use super::fan_out::Turn;
 use super::flood::Flood;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
+use super::pacing::pace;
 use super::phones::ClientKind;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
-use crate::observability::metrics::Paced;
 use crate::observability::trace::{self, Step};
 use crate::replication::applied_state::Signal;
-use crate::replication::meter::{Account, Claim, Permits};
+use crate::replication::meter::{Account, Permits};
 use crate::replication::proposals::Proposals;
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
-const FREE_BYTES: usize = 512;
+pub(crate) const FREE_BYTES: usize = 512;
 /// No valid request for a new password is longer.
 const PASSWORD_BYTES: usize = 16 << 10;
 /// An acknowledgement of fewer stanzas frees no space that a sender needs soon.
@@ -183,37 +183,10 @@ impl Bound {
                 .filter(|it| it.local().is_none())
                 .and_then(|it| context.domains.get(&router, it.as_str()));
         }
-        let audience = router.audience(&stanza);
-        let main_room = audience.map(|room| router.main_room(room));
-        let fan_out = router.fan_out(&stanza);
         // A derivation must follow its request at once, and a stream has only one at a time.
-        let estimate = self
-            .account
-            .estimate(&router, &stanza, fan_out)
-            .filter(|_| derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES);
-        let claim = estimate.map(|it| self.account.claim(it, context.contact.round_trip()));
-        let reason = match claim.as_ref().is_some_and(Claim::is_throttled) {
-            true => Some(Paced::Work),
-            false => is_large(fan_out).then_some(Paced::Room),
-        };
-        let turn = Turn::ask(
-            &context.turns,
-            main_room.unwrap_or_default(),
-            fan_out,
-            claim,
-        );
-        if let Some(room) = audience {
-            let backlog = |room: &str| router.backlog(room, self.session);
-            if self.flood.sent(
-                room,
-                stanza.sent_len(),
-                router.limits(),
-                Instant::now(),
-                backlog,
-            ) {
-                context.metrics.paced(Paced::Flood);
-            }
-        }
+        let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
+        let sender = (self.session, &self.account, &mut self.flood);
+        let turn = pace(context, &router, sender, &stanza, is_metered);
         drop(router);
         match reject {
             Some(condition) => context.metrics.rejected(condition),
@@ -231,8 +204,8 @@ impl Bound {
         }
         match (turn, &mut self.turn) {
             (None, _) => {}
-            (Some(Turn::Now(more)), Turn::Now(held)) => held.merge(more),
-            (Some(turn), _) => {
+            (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
+            (Some((turn, reason)), _) => {
                 self.submit(&context.proposals);
                 self.turn = turn;
                 if let Some(reason) = reason {

@@ -9,23 +9,27 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::timeout;
 
-use super::Connection;
+use super::Outgoing;
 
 /// How long a peer that closed its stream may take to close the connection, before we do.
 const COURTESY: Duration = Duration::from_secs(1);
 
 /// Writes the rest, sends `close_notify`, and reads until the peer closes too.
-pub(super) async fn close<R, W>(reader: &mut R, writer: &mut W, connection: &mut Connection)
-where
+pub(crate) async fn close<R, W>(
+    reader: &mut R,
+    writer: &mut W,
+    out: &mut Outgoing,
+    closed_by_peer: bool,
+) where
     R: AsyncRead + Unpin,
     W: AsyncWrite + Unpin,
 {
     let goodbye = async {
-        while !connection.out.is_empty() {
-            connection.out.put(writer).await?;
+        while !out.is_empty() {
+            out.put(writer).await?;
         }
         writer.flush().await?;
-        if connection.closed_by_peer {
+        if closed_by_peer {
             let _ = timeout(COURTESY, drain(reader)).await;
         }
         writer.shutdown().await

@@ -59,7 +59,7 @@ pub(super) const fn is_large(fan_out: usize) -> bool {
 }
 
 /// Whether a stream may propose its next command.
-pub(super) enum Turn {
+pub(crate) enum Turn {
     /// It may.
     Now(Permits),
     /// Other streams, or its own earlier commands, come first.
@@ -103,19 +103,19 @@ impl Turn {
         )
     }
 
-    pub(super) fn is_later(&self) -> bool {
+    pub(crate) fn is_later(&self) -> bool {
         matches!(self, Self::Later(_))
     }
 
     /// Waits for the turn. Cancel-safe: the stream keeps its place in the line.
-    pub(super) async fn come(&mut self) {
+    pub(crate) async fn come(&mut self) {
         if let Self::Later(share) = self {
             *self = Self::Now(share.await);
         }
     }
 
     /// Ends the turn, or the wait for it.
-    pub(super) fn take(&mut self) -> Permits {
+    pub(crate) fn take(&mut self) -> Permits {
         match std::mem::take(self) {
             Self::Now(permits) => permits,
             Self::Later(_) => Permits::default(),

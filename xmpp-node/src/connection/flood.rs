@@ -20,7 +20,7 @@ const STEP: f64 = 1.0 / 512.0;
 
 /// What one stream has sent to rooms since their backlogs were looked up.
 #[derive(Debug)]
-pub(super) struct Flood {
+pub(crate) struct Flood {
     /// A part of the limits of a queue.
     sent: f64,
     rooms: Vec<String>,
@@ -30,7 +30,7 @@ pub(super) struct Flood {
 }
 
 impl Flood {
-    pub(super) const fn new(now: Instant) -> Self {
+    pub(crate) const fn new(now: Instant) -> Self {
         Self {
             sent: 0.0,
             rooms: Vec::new(),
@@ -70,7 +70,7 @@ impl Flood {
     }
 
     /// When more may be read; `None`: now.
-    pub(super) fn waits_until(&mut self) -> Option<Instant> {
+    pub(crate) fn waits_until(&mut self) -> Option<Instant> {
         self.waits = self.waits && self.since > Instant::now();
         self.waits.then_some(self.since)
     }

@@ -11,20 +11,20 @@ use crate::observability::trace::{self, Step};
 
 /// The write buffer. Those who fill it see to its bounds.
 #[derive(Debug, Default)]
-pub(super) struct Outgoing {
+pub(crate) struct Outgoing {
     /// Bytes that the socket has not taken yet.
-    pub(super) bytes: BytesMut,
+    pub(crate) bytes: BytesMut,
     /// Set when a large stanza is appended, which needs a turn before it is written.
     pub(super) has_large_stanza: bool,
     taken: u64,
 }
 
 impl Outgoing {
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
@@ -43,7 +43,7 @@ impl Outgoing {
     ///
     /// # Errors
     /// Those of the writer.
-    pub(super) async fn put(&mut self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<bool> {
+    pub(crate) async fn put(&mut self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<bool> {
         if self.bytes.is_empty() {
             writer.flush().await?;
             return Ok(true);

@@ -27,7 +27,7 @@ pub struct Rates {
 
 impl Rates {
     /// For what a client sends besides stanzas, such as white space and requests for acknowledgement.
-    pub(super) const OVERHEAD: Self = Self {
+    pub(crate) const OVERHEAD: Self = Self {
         stanzas_per_second: 0,
         bytes_per_second: 16 << 10,
     };
@@ -44,7 +44,7 @@ impl From<BridgeLimits> for Rates {
 
 /// The limit of one stream.
 #[derive(Debug)]
-pub(super) struct RateLimit {
+pub(crate) struct RateLimit {
     rates: Rates,
     /// Stanzas and bytes that may be read now. Below 0, the stream was too fast.
     stanzas: f64,
@@ -54,7 +54,7 @@ pub(super) struct RateLimit {
 
 impl RateLimit {
     /// A limit for a stream that may send at once.
-    pub(super) fn new(rates: Rates, now: Instant) -> Self {
+    pub(crate) fn new(rates: Rates, now: Instant) -> Self {
         Self {
             rates,
             stanzas: f64::from(rates.stanzas_per_second) * BURST,
@@ -76,22 +76,22 @@ impl RateLimit {
     }
 
     /// So many bytes of the stream were read, stanzas or not.
-    pub(super) fn read(&mut self, bytes: usize) {
+    pub(crate) fn read(&mut self, bytes: usize) {
         self.bytes -= bytes as f64;
     }
 
     /// So many of the bytes that were read do not count.
-    pub(super) fn refund(&mut self, bytes: usize) {
+    pub(crate) fn refund(&mut self, bytes: usize) {
         self.bytes = (self.bytes + bytes as f64).min(self.rates.bytes_per_second as f64 * BURST);
     }
 
     /// A stanza was read.
-    pub(super) fn took_stanza(&mut self) {
+    pub(crate) fn took_stanza(&mut self) {
         self.stanzas -= 1.0;
     }
 
     /// When more may be read; `None`: now.
-    pub(super) fn waits_until(&mut self, now: Instant) -> Option<Instant> {
+    pub(crate) fn waits_until(&mut self, now: Instant) -> Option<Instant> {
         let (stanzas, bytes) = (
             f64::from(self.rates.stanzas_per_second),
             self.rates.bytes_per_second as f64,

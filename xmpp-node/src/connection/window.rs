@@ -15,7 +15,7 @@ use crate::replication::meter::Permits;
 
 /// Counts of one session, over its life.
 #[derive(Debug)]
-pub(super) struct Window {
+pub(crate) struct Window {
     submitted: u64,
     accepted: u64,
     bytes: u64,
@@ -35,7 +35,7 @@ struct Group {
 }
 
 impl Window {
-    pub(super) fn new(accepted: u64) -> Self {
+    pub(crate) fn new(accepted: u64) -> Self {
         Self {
             submitted: accepted,
             accepted,
@@ -45,7 +45,7 @@ impl Window {
     }
 
     /// So many stanzas and bytes were proposed together.
-    pub(super) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Permits) {
+    pub(crate) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Permits) {
         self.submitted += stanzas;
         self.bytes += bytes;
         self.groups.push_back(Group {
@@ -59,7 +59,7 @@ impl Window {
 
     /// So many were accepted so far. Returns whether that is news. `observe` gets the time that each group took which
     /// is accepted now.
-    pub(super) fn accepted(&mut self, accepted: u64, mut observe: impl FnMut(Duration)) -> bool {
+    pub(crate) fn accepted(&mut self, accepted: u64, mut observe: impl FnMut(Duration)) -> bool {
         let news = accepted != self.accepted;
         self.accepted = accepted;
         while let Some(group) = self.groups.pop_front_if(|group| group.upto <= accepted) {
@@ -67,6 +67,17 @@ impl Window {
             observe(group.submitted.elapsed());
         }
         news
+    }
+
+    /// The number of stanzas that are accepted once this node's requests up to `request` are applied.
+    pub(crate) fn accepted_by(&self, request: u64) -> u64 {
+        let applied = self.groups.iter().take_while(|it| it.request <= request);
+        applied.last().map_or(self.accepted, |it| it.upto)
+    }
+
+    /// Whether all stanzas are accepted.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
     }
 
     /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and is not told of that any more.
@@ -81,7 +92,7 @@ impl Window {
         }
     }
 
-    pub(super) fn is_open(
+    pub(crate) fn is_open(
         &self,
         limits: &StreamLimits,
         more_stanzas: u64,

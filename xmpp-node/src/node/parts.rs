@@ -14,7 +14,7 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::net::{TcpListener, TcpSocket};
 use tracing::warn;
 use xmpp_core::{framer, router};
-use xmpp_node_api::config::{Limits, Listener, OnConflict};
+use xmpp_node_api::config::{Federation, Limits, Listener, OnConflict};
 
 use super::Node;
 use crate::auth::throttle::Policy;
@@ -40,7 +40,7 @@ const BACKLOG: u32 = 16_384;
 const OTHER_FILES: u64 = 128;
 
 /// Opens a listener. An error contains the key of its address.
-fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
+pub(crate) fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
     let open = |address: SocketAddr| {
         let socket = match address {
             SocketAddr::V4(_) => TcpSocket::new_v4(),
@@ -246,6 +246,26 @@ pub(crate) fn admission_bounds(limits: &Limits) -> Bounds {
         connections_per_source: limits.connections_of_address(),
         unauthenticated: limits.unauthenticated,
         unauthenticated_per_source: limits.unauthenticated_per_address,
+    }
+}
+
+/// Bounds on the connections of remote servers. They get half of the open files that `others` connections leave; outgoing links need
+/// the rest.
+pub(crate) fn server_bounds(federation: &Federation, others: usize) -> Bounds {
+    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    let spare = (files.saturating_sub(OTHER_FILES + others as u64) / 2).max(OTHER_FILES / 4);
+    let connections = spare.min(federation.streams.into()) as usize;
+    if connections < federation.streams as usize {
+        warn!(
+            connections,
+            "the open file limit is too low for federation.streams"
+        );
+    }
+    Bounds {
+        connections,
+        connections_per_source: federation.streams_per_address as usize,
+        unauthenticated: connections.div_ceil(4),
+        unauthenticated_per_source: 0,
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
 //! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
+//!
+//! Length: one field and one check for each part of the file.
 
 mod size_keys;
 
@@ -39,6 +41,8 @@ pub struct Settings {
     pub certified_bridges: bool,
     /// Settings for clients. Without listeners, none are served.
     pub clients: Clients,
+    /// The limits and proxies of the ports for remote servers.
+    pub federation: config::Federation,
     /// The address at which the other nodes reach this one.
     pub advertise: HostPort,
     /// The cluster id that this node expects, if any.
@@ -90,6 +94,8 @@ pub struct Listen {
     pub also_at: Vec<IpAddr>,
     /// Components without TLS; a loopback address.
     pub plain: Option<SocketAddr>,
+    /// Remote servers, each with whether it uses direct TLS.
+    pub servers: Vec<(SocketAddr, bool)>,
     /// Other nodes, with mutual TLS.
     pub peer: SocketAddr,
     /// Admin API, with mutual TLS.
@@ -111,9 +117,9 @@ impl Settings {
             faults,
         };
         let text = config_file::read_text(path).map_err(|fault| failed(vec![fault]))?;
-        let config = config_file::parse(&text).map_err(|fault| failed(vec![fault]))?;
+        let file = config_file::parse_file(&text).map_err(|fault| failed(vec![fault]))?;
         let base = path.parent().unwrap_or_else(|| Path::new(""));
-        let mut settings = Self::check(config, base).map_err(failed)?;
+        let mut settings = Self::check(file, base).map_err(failed)?;
         // A time that the file sets also holds after a node has failed, even if it equals the default.
         if config_file::sets(&text, "timing", "detach_timeout") {
             let time = settings.timing.detach_timeout;
@@ -149,8 +155,9 @@ impl Settings {
         })
     }
 
-    fn check(config: Config, base: &Path) -> Result<Self, Vec<Fault>> {
-        let mut faults = config.faults();
+    fn check(file: config::File, base: &Path) -> Result<Self, Vec<Fault>> {
+        let (mut faults, servers) = (file.faults(), file.federation_listeners());
+        let config::File { config, federation } = file;
         let at = |path: &PathBuf| base.join(path);
         let dir = at(&config.node.dir);
         faults.extend(dir_fault(&dir));
@@ -232,6 +239,7 @@ impl Settings {
                     component: config.component.listen,
                     also_at: config.xmpp.also_at,
                     plain: config.component.plain_listen,
+                    servers,
                     peer: config.peer.listen,
                     admin: config.admin.listen,
                     socket,
@@ -244,6 +252,7 @@ impl Settings {
                     websocket_listen: None,
                     ..Clients::default()
                 }),
+                federation,
                 advertise: config.peer.advertise,
                 cluster_id: config.cluster.id,
                 seeds: config.cluster.seeds,

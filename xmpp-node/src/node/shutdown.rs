@@ -41,7 +41,7 @@ impl Node {
                     quorum_seen = Instant::now();
                 }
                 // A stream proposes its last command before it ends, so streams are counted first.
-                let streams = self.streams.applied.streams();
+                let streams = self.streams.applied.streams() + self.federation.incoming_streams();
                 // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
                 // these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0

@@ -1,4 +1,4 @@
-//! The ports of components and clients: accepts connections within the bounds of [`crate::runtime::admission`], does the TLS
+//! The ports of components, clients and remote servers: accepts connections within the bounds of [`crate::runtime::admission`], does the TLS
 //! handshake, and starts a task of [`crate::connection`] for each stream.
 //!
 //! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
@@ -9,6 +9,7 @@
 
 mod handshake;
 mod protocols;
+mod servers;
 
 use std::io;
 use std::net::IpAddr;
@@ -26,6 +27,7 @@ use tracing::{debug, warn};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
 
+use crate::federation::Federation;
 pub use crate::ports::Shared;
 use crate::ports::proxies::{self, Proxies};
 use crate::runtime::admission::{ConnectionPermit, Refused, Source};
@@ -33,6 +35,8 @@ use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
 const KEEPALIVE: Duration = Duration::from_secs(15);
+/// The same for a remote server.
+const SERVER_KEEPALIVE: Duration = Duration::from_secs(60);
 /// Pause after a failed accept, for example if there are no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Connections that a port accepts before all other tasks that are ready run.
@@ -51,6 +55,13 @@ pub enum Port {
     WebSocket(TlsAcceptor),
     /// Browsers, by WebSocket or BOSH through a proxy that ends TLS.
     Http,
+    /// Remote servers.
+    Server {
+        /// What their streams share.
+        federation: Arc<Federation>,
+        /// Whether they use direct TLS (XEP-0368) instead of STARTTLS.
+        is_direct: bool,
+    },
 }
 
 impl Port {
@@ -69,6 +80,12 @@ impl Port {
             Self::StartTls(_) => "clients.listen",
             Self::WebSocket(_) => "clients.websocket_listen",
             Self::Http => "clients.http_listen",
+            Self::Server {
+                is_direct: false, ..
+            } => "federation.listen",
+            Self::Server {
+                is_direct: true, ..
+            } => "federation.direct_listen",
         }
     }
 }
@@ -103,14 +120,11 @@ pub async fn accept(
             None => return,
         };
         let Shared {
-            context,
-            admission,
-            tasks,
-            ..
+            admission, tasks, ..
         } = &listening.shared;
         if listening.proxies.proxy_protocol && listening.proxies.trusts(peer) {
             let Some(permit) = admission.reserve(peer.into()) else {
-                context.refuse_at_limit("connections", peer.into());
+                listening.refuse_at_limit("connections", peer.into());
                 continue;
             };
             let proxied = Arc::clone(&listening).proxied(socket, peer, permit);
@@ -133,6 +147,29 @@ struct Listening {
 }
 
 impl Listening {
+    /// Records a refusal with those of clients, or of remote servers.
+    fn refuse(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
+        match &self.port {
+            Port::Server { federation, .. } => {
+                federation.refusals.client_refused(cause, from, detail)
+            }
+            _ => self.shared.context.refuse(cause, from, detail),
+        }
+    }
+
+    /// The same for a limit, which [`Refused::Limit`] names.
+    fn refuse_at_limit(&self, name: &'static str, from: Source) {
+        match (&self.port, name) {
+            (Port::Server { federation, .. }, "connections") => {
+                federation.refuse_at_limit("streams", from)
+            }
+            (Port::Server { federation, .. }, _) => {
+                federation.refuse_at_limit("streams_per_address", from)
+            }
+            _ => self.shared.context.refuse_at_limit(name, from),
+        }
+    }
+
     /// Reads the header of the PROXY protocol, and admits the peer that it names.
     async fn proxied(
         self: Arc<Self>,
@@ -140,9 +177,7 @@ impl Listening {
         proxy: IpAddr,
         permit: ConnectionPermit,
     ) {
-        let Shared {
-            context, handshake, ..
-        } = &self.shared;
+        let Shared { handshake, .. } = &self.shared;
         match timeout(*handshake, proxies::read_header(&mut socket)).await {
             Ok(Ok(address)) => {
                 drop(permit);
@@ -157,7 +192,7 @@ impl Listening {
                     "the PROXY protocol header received at {} is malformed",
                     self.port.key()
                 );
-                context.refuse(ClientRefusalCause::ProxyProtocol, proxy.into(), &detail);
+                self.refuse(ClientRefusalCause::ProxyProtocol, proxy.into(), &detail);
             }
             Ok(Err(_)) | Err(_) => debug!(%proxy, "connection closed before its PROXY header"),
         }
@@ -178,19 +213,22 @@ impl Listening {
                 Port::WebSocket(_) | Port::Http if self.proxies.trusts(address) => {
                     admission.admit_proxy(source)
                 }
-                Port::Client(_) | Port::StartTls(_) | Port::WebSocket(_) | Port::Http => {
-                    admission.admit_client(source)
-                }
+                Port::Client(_)
+                | Port::StartTls(_)
+                | Port::WebSocket(_)
+                | Port::Http
+                | Port::Server { .. } => admission.admit_client(source),
             };
             match admitted {
                 Ok(admitted) => break admitted,
                 // Waiting here leaves the next ones in the kernel's bounded backlog.
                 Err(Refused::Wait) => admission.freed().await,
-                Err(Refused::Limit(name)) => return context.refuse_at_limit(name, source),
+                Err(Refused::Limit(name)) => return self.refuse_at_limit(name, source),
             }
         };
         let keepalive = match self.port {
             Port::Component(_) => KEEPALIVE,
+            Port::Server { .. } => SERVER_KEEPALIVE,
             _ => context.initial_timing().keepalive,
         };
         if let Err(error) = prepare(&socket, keepalive) {
@@ -202,7 +240,17 @@ impl Listening {
             permit,
             unauthenticated,
         };
-        tasks.spawn(secure(Arc::clone(self), newcomer, socket));
+        let listening = Arc::clone(self);
+        match &self.port {
+            Port::Server {
+                federation,
+                is_direct,
+            } => {
+                let port = (Arc::clone(federation), *is_direct);
+                tasks.spawn(servers::secure(listening, port, newcomer, socket))
+            }
+            _ => tasks.spawn(secure(listening, newcomer, socket)),
+        };
     }
 }
 

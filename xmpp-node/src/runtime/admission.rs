@@ -3,7 +3,8 @@
 //!
 //! This module knows no socket. A *source*, which stands for an address, asks for a [`ConnectionPermit`], and gives it back by
 //! dropping it. Until it has authenticated, a connection needs a second permit. Bridges and clients each have
-//! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out.
+//! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out. Remote servers have an instance of their own, in
+//! which they wait like clients.
 //!
 //! | bound | setting | past it |
 //! |---|---|---|
@@ -60,6 +61,8 @@ pub struct Admission {
     freed: Notify,
     queued: Notify,
     steps: Semaphore,
+    /// The rank of all but bridges.
+    rank: Rank,
 }
 
 #[derive(Debug)]
@@ -76,6 +79,15 @@ impl Admission {
     /// An admission control with these bounds.
     #[must_use]
     pub fn new(bounds: Bounds) -> Arc<Self> {
+        Self::with_rank(bounds, Rank::Client)
+    }
+
+    /// The same for remote servers, whose handshakes come after those of clients.
+    pub(crate) fn for_servers(bounds: Bounds) -> Arc<Self> {
+        Self::with_rank(bounds, Rank::Server)
+    }
+
+    fn with_rank(bounds: Bounds, rank: Rank) -> Arc<Self> {
         let table = Table {
             bounds,
             connections: 0,
@@ -89,7 +101,13 @@ impl Admission {
             freed: Notify::new(),
             queued: Notify::new(),
             steps: Semaphore::new(STEPS),
+            rank,
         })
+    }
+
+    /// The maximum number of connections.
+    pub(crate) fn max_connections(&self) -> usize {
+        self.table().bounds.connections
     }
 
     /// Changes the maximum number of connections, in total and per source. Existing connections stay open.
@@ -152,7 +170,7 @@ impl Admission {
         {
             return Err(Refused::Limit("connections"));
         }
-        let (permit, new) = self.enter(&mut table, source, Rank::Client);
+        let (permit, new) = self.enter(&mut table, source, self.rank);
         let client = Client {
             placed: new.placed.clone(),
             displaced: new.displaced.clone(),
@@ -217,7 +235,7 @@ impl Admission {
             admission: Arc::clone(self),
             source,
             number: table.next,
-            is_client: rank == Rank::Client,
+            is_client: rank != Rank::Bridge,
             placed: CancellationToken::new(),
             displaced: CancellationToken::new(),
             requester: Requester::new(rank, Some(source)),

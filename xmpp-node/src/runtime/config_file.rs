@@ -5,7 +5,7 @@ use std::path::Path;
 
 use xmpp_files::watched;
 use xmpp_node_api::admin::Reloaded;
-use xmpp_node_api::config::{Config, Fault};
+use xmpp_node_api::config::{Config, Fault, File};
 
 const NEWER: &str = "; if the file is from a newer release, run that release";
 
@@ -17,6 +17,10 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Fault> {
 }
 
 pub(crate) fn parse(text: &str) -> Result<Config, Fault> {
+    parse_file(text).map(|file| file.config)
+}
+
+pub(crate) fn parse_file(text: &str) -> Result<File, Fault> {
     let is_pasted = |line: &str| xmpp_files::pem::has_key(line.split('#').next().unwrap_or(line));
     if let Some(before) = text.lines().position(is_pasted) {
         let reason =
@@ -51,7 +55,7 @@ pub(crate) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>>
             .map(toml::Value::Table)
             .ok()
     };
-    let unknown = match parse(new).map(|config| config.faults()) {
+    let unknown = match parse_file(new).map(|file| file.faults()) {
         Ok(faults) if faults.is_empty() => None,
         Ok(faults) => return Err(faults),
         Err(fault) if fault.reason.ends_with(NEWER) => Some(fault.to_string()),

@@ -347,7 +347,7 @@ fn internal_server(verifier: Arc<dyn ClientCertVerifier>, key: &Arc<CertifiedKey
     config
 }
 
-fn without_resumption(config: &mut ServerConfig) {
+pub(crate) fn without_resumption(config: &mut ServerConfig) {
     config.send_tls13_tickets = 0;
     config.session_storage = Arc::new(NoServerSessionStorage {});
 }

@@ -193,7 +193,7 @@ impl Config {
             "relay",
             crowded.then_some("must not be given more than 16 times"),
         );
-        self.check_listeners(&mut note);
+        self.check_listeners(&[], &mut note);
         for fault in self.limits.faults() {
             note(&fault.key, Some(&fault.reason));
         }
@@ -247,7 +247,11 @@ impl Config {
     }
 
     /// Two listeners cannot share an address. Port 0 (any free port) never collides.
-    fn check_listeners(&self, note: &mut impl FnMut(&str, Option<&str>)) {
+    pub(super) fn check_listeners(
+        &self,
+        further: &[(&'static str, Option<SocketAddr>)],
+        note: &mut impl FnMut(&str, Option<&str>),
+    ) {
         let clients = self.clients.as_ref().map_or([None; 4], |clients| {
             [
                 clients.listen,
@@ -274,6 +278,7 @@ impl Config {
             listeners
                 .extend(there.map(|port| ("xmpp.also_at", Some(SocketAddr::new(*address, port)))));
         }
+        listeners.extend(further);
         for (at, (key, address)) in listeners.iter().enumerate() {
             let Some(address) = address.filter(|address| address.port() != 0) else {
                 continue;

@@ -19,6 +19,8 @@ pub struct FederationStatus {
     pub ports: Vec<FederationPort>,
     /// The number of the node's incoming streams.
     pub incoming_streams: u64,
+    /// The remote servers that the node has rejected recently, one entry for each cause.
+    pub refusals: Vec<super::ClientRefusal>,
     /// The number of links.
     pub links: u64,
     /// The number of links whose last attempt failed and that have queued stanzas.

@@ -106,6 +106,12 @@ pub enum ClientRefusalCause {
     OidcToken,
     /// The issuer signed the token, but its claims do not match the domain's settings.
     OidcClaims,
+    /// The certificate of a remote server was missing, untrusted, or not valid for its domain.
+    ServerCertificate,
+    /// The federation policy does not allow the remote server.
+    ServerPolicy,
+    /// A remote server sent malformed XML or violated the protocol.
+    ServerStream,
     /// A cause added in a later release.
     #[serde(other)]
     Other,
@@ -130,6 +136,9 @@ impl ClientRefusalCause {
             Self::JitsiPassword => "jitsi_password",
             Self::OidcToken => "oidc_token",
             Self::OidcClaims => "oidc_claims",
+            Self::ServerCertificate => "server_certificate",
+            Self::ServerPolicy => "server_policy",
+            Self::ServerStream => "server_stream",
             Self::Other => "other",
         }
     }

@@ -5,7 +5,7 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `incoming` | a stream that a remote server has opened |
+//! | [`incoming`] | a stream that a remote server has opened |
 //! | `outgoing` | a stream that this server has opened |
 //! | `dialback` | the keys of dialback (XEP-0185) |
 //!
@@ -13,6 +13,7 @@
 //! [`RoutedStanza::write_to_server`](crate::stanza::RoutedStanza::write_to_server) writes their stanzas.
 
 mod dialback;
+pub mod incoming;
 pub mod outgoing;
 
 use std::borrow::Cow;

@@ -72,6 +72,9 @@ fn finding(refusal: &ClientRefusal) -> Finding {
             "set the same password in the Jitsi component and in the cluster: `xmpp jitsi setup` reads the password from \
              Jitsi's .env, and the operator reads it from the Secret named in spec.jitsi"
         }
+        Cause::ServerCertificate | Cause::ServerPolicy | Cause::ServerStream => {
+            "if that server should be accepted, run `xmpp doctor --federation` with its domain"
+        }
         Cause::TooManyFailures => {
             "find out which client at the reported address uses a wrong password; if the address belongs to a proxy, \
              add it to clients.trusted_proxies"

@@ -66,6 +66,8 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         let acceptor = match port {
             Port::Component(None) => return Some(Secured::Plain(socket)),
             Port::Http => None,
+            // These have a handshake of their own.
+            Port::Server { .. } => return None,
             Port::Component(Some(acceptor))
             | Port::Client(acceptor)
             | Port::StartTls(acceptor)
@@ -183,7 +185,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
 }
 
 /// Waits until the peer has sent something and has a permit. `None`: it has gone meanwhile, or should try another node.
-async fn wait_for_place(
+pub(super) async fn wait_for_place(
     socket: &TcpStream,
     unauthenticated: &Unauthenticated,
     context: &StreamContext,
@@ -273,13 +275,17 @@ fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
 
 impl Listening {
     /// Whether the peer speaks the protocol of the port; the log says if not. `None`: the connection is over.
-    async fn check_protocol(&self, socket: &mut TcpStream, source: Source) -> Option<bool> {
+    pub(super) async fn check_protocol(
+        &self,
+        socket: &mut TcpStream,
+        source: Source,
+    ) -> Option<bool> {
         let mut first = [0; 16];
         let peeked = socket.peek(&mut first).await.ok()?;
         let Some((cause, detail)) = protocols::mismatch(&self.port, &first[..peeked]) else {
             return Some(true);
         };
-        self.shared.context.refuse(cause, source, &detail);
+        self.refuse(cause, source, &detail);
         if !protocols::is_http(&first) {
             return Some(false);
         }

@@ -21,7 +21,13 @@ pub(super) fn is_http(first: &[u8]) -> bool {
 pub(super) fn mismatch(port: &Port, first: &[u8]) -> Option<(ClientRefusalCause, String)> {
     let wants_tls = matches!(
         port,
-        Port::Component(Some(_)) | Port::Client(_) | Port::WebSocket(_)
+        Port::Component(Some(_))
+            | Port::Client(_)
+            | Port::WebSocket(_)
+            | Port::Server {
+                is_direct: true,
+                ..
+            }
     );
     let key = port.key();
     Some(match first.first()? {

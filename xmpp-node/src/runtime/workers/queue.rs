@@ -16,6 +16,8 @@ pub(crate) enum Rank {
     Bridge,
     /// Clients.
     Client,
+    /// Remote servers.
+    Server,
 }
 
 /// Names a job in the queue.
@@ -28,7 +30,7 @@ pub(super) struct Ticket {
 
 /// See the module documentation.
 pub(super) struct Queue<J> {
-    ranks: [Turns<J>; 3],
+    ranks: [Turns<J>; 4],
     /// Numbers jobs and turns.
     next: u64,
 }

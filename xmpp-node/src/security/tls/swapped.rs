@@ -43,6 +43,11 @@ impl Shown {
         Self { key, end_point }
     }
 
+    /// The certificate, whatever it is valid for.
+    pub(crate) fn key(&self) -> Arc<CertifiedKey> {
+        Arc::clone(&self.key)
+    }
+
     /// The certificate, if it is valid for a DNS name.
     pub(crate) fn valid_for(&self, name: &str) -> Option<Arc<CertifiedKey>> {
         is_valid_for(self.key.cert.first()?, name).then(|| Arc::clone(&self.key))

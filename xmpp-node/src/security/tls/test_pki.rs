@@ -29,6 +29,8 @@ pub(crate) struct Leaf<'a> {
     pub(crate) until: i32,
     /// Usable by clients only.
     pub(crate) client_only: bool,
+    /// Usable by servers only.
+    pub(crate) server_only: bool,
 }
 
 impl TestPki {
@@ -131,7 +133,9 @@ impl TestPki {
                 .subject_alt_names
                 .push(SanType::URI(uri.try_into().expect("a URI in ASCII")));
         }
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        if !leaf.server_only {
+            params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        }
         if !leaf.client_only {
             params
                 .extended_key_usages

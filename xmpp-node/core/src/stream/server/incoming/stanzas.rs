@@ -1,0 +1,157 @@
+//! Checks the stanzas of a remote server against its pairs (RFC 6120, 8.1.1.2 and 8.1.2.2), and counts them (XEP-0198).
+
+use super::{Action, IncomingStream};
+use crate::error::{StanzaCondition, StreamCondition, StreamError};
+use crate::framer::Element;
+use crate::jid::Jid;
+use crate::ns;
+use crate::stanza::{Kind, Stanza};
+use crate::stream::counting::Counting;
+use crate::stream::{self, failed};
+use crate::xml::element;
+
+/// The counter of a peer that has enabled XEP-0198.
+#[derive(Debug)]
+pub(super) struct Management {
+    /// The stanzas before `<enable/>`, which the peer does not count. Prosody first sends all that has waited for the stream.
+    uncounted: u64,
+    counting: Counting,
+}
+
+impl IncomingStream {
+    pub(super) fn stanza(
+        &mut self,
+        mut stanza: Stanza,
+        received: &Element,
+        out: &mut Vec<Action>,
+    ) -> Result<(), StreamError> {
+        if stanza.to_fault.is_some() {
+            // The error comes from the valid part of the address.
+            stanza.to = received
+                .attribute("to")
+                .and_then(|to| Jid::parse_valid(&to));
+        }
+        let pair = self.pair_of(&stanza)?;
+        let is_excessive =
+            received.excess().is_some() || received.bytes().len() > self.settings.max_stanza_bytes;
+        let reject = match is_excessive {
+            true => Some(StanzaCondition::PolicyViolation),
+            false => stanza.reject(),
+        };
+        if reject.is_none() {
+            stanza.leave_server_namespace();
+        } else {
+            stanza.answerable &= !is_from_occupant(&stanza, received);
+            stanza.truncate();
+        }
+        self.submitted += 1;
+        if let Some(management) = &mut self.management {
+            management.counting.submit();
+        }
+        out.push(Action::Submit {
+            pair,
+            stanza,
+            reject,
+        });
+        Ok(())
+    }
+
+    fn pair_of(&self, stanza: &Stanza) -> Result<usize, StreamError> {
+        let fault = |condition, text: String| Err(StreamError::new(condition).with_text(text));
+        if self.pairs.is_empty() {
+            let text = "authenticate before sending stanzas".to_owned();
+            return fault(StreamCondition::NotAuthorized, text);
+        }
+        let (Some(from), Some(to)) = (&stanza.from, &stanza.to) else {
+            let text = "a stanza needs a valid domain in both 'from' and 'to'".to_owned();
+            return fault(StreamCondition::ImproperAddressing, text);
+        };
+        let (remote, local) = (from.domain(), to.domain());
+        let mut pairs = self.pairs.iter();
+        match pairs.position(|it| it.remote == remote && it.local == local) {
+            Some(pair) => Ok(pair),
+            None if self.pairs.iter().any(|it| it.remote == remote) => fault(
+                StreamCondition::HostUnknown,
+                format!("this stream is not authenticated for stanzas to {local}"),
+            ),
+            None => fault(
+                StreamCondition::InvalidFrom,
+                format!("this stream is not authenticated for stanzas from {remote}"),
+            ),
+        }
+    }
+
+    /// Handles an element of XEP-0198.
+    pub(super) fn manage(
+        &mut self,
+        request: &Element,
+        out: &mut Vec<Action>,
+    ) -> Result<(), StreamError> {
+        match (&mut self.management, request.name()) {
+            (Some(management), _) => {
+                let mut answers = Vec::new();
+                management.counting.element(request, &mut answers)?;
+                self.write_answers(answers, out);
+            }
+            (None, "enable") if self.pairs.is_empty() => {
+                self.write(failed("unexpected-request"), out);
+            }
+            (None, "enable") => {
+                self.management = Some(Management {
+                    uncounted: self.submitted,
+                    counting: Counting::new(Some(0), 0),
+                });
+                self.write(element("enabled").ns(ns::SM).empty(), out);
+            }
+            (None, "resume") => self.write(failed("feature-not-implemented"), out),
+            (None, _) => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn count_accepted(&mut self, accepted: u64, out: &mut Vec<Action>) {
+        self.accepted = accepted.clamp(self.accepted, self.submitted);
+        let mut answers = Vec::new();
+        if let Some(management) = &mut self.management {
+            let counted = self.accepted.saturating_sub(management.uncounted);
+            management.counting.progress(counted, &mut answers);
+        }
+        self.write_answers(answers, out);
+    }
+
+    /// Tells the peer what is accepted now, if it counts.
+    pub(super) fn acknowledge(&mut self, out: &mut Vec<Action>) {
+        let mut answers = Vec::new();
+        if let Some(management) = &mut self.management {
+            management.counting.answer(&mut answers);
+        }
+        self.write_answers(answers, out);
+    }
+
+    /// This side sends no stanzas, so the peer's own `<a/>` means nothing.
+    fn write_answers(&self, answers: Vec<stream::Action>, out: &mut Vec<Action>) {
+        for answer in answers {
+            if let stream::Action::Write(text) = answer {
+                self.write(text, out);
+            }
+        }
+    }
+}
+
+/// Whether a remote room passes on a stanza of an occupant. Rooms remove a recipient who answers that with an error, so any occupant
+/// could remove our users with a nick or a stanza that we reject.
+fn is_from_occupant(stanza: &Stanza, received: &Element) -> bool {
+    let is_marked = || {
+        let mut children = received.children();
+        children.any(|(name, namespace)| name == "x" && namespace == ns::MUC_USER)
+    };
+    match stanza.kind {
+        Kind::Presence => is_marked(),
+        // Of the conditions used here, only `jid-malformed` removes the recipient of a message.
+        Kind::Message => {
+            stanza.from_fault.is_some()
+                && (stanza.stanza_type().as_deref() == Some("groupchat") || is_marked())
+        }
+        Kind::Iq => false,
+    }
+}

@@ -1,0 +1,54 @@
+//! Decides what a stanza must wait for before it is proposed: the work of its sender, and the size and backlog of its room.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+use xmpp_core::router::{Router, SessionId};
+use xmpp_core::stanza::Stanza;
+
+use super::StreamContext;
+use super::fan_out::{Turn, is_large};
+use super::flood::Flood;
+use crate::observability::metrics::Paced;
+use crate::replication::meter::{Account, Claim};
+
+/// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the stanza needs one, with the reason for
+/// which it may come later. Unless the stanza `is_metered`, it does not wait for its sender's account.
+pub(crate) fn pace(
+    context: &StreamContext,
+    router: &Router,
+    (session, account, flood): (SessionId, &Arc<Account>, &mut Flood),
+    stanza: &Stanza,
+    is_metered: bool,
+) -> Option<(Turn, Option<Paced>)> {
+    let audience = router.audience(stanza);
+    let main_room = audience.map(|room| router.main_room(room));
+    let fan_out = router.fan_out(stanza);
+    let estimate = account
+        .estimate(router, stanza, fan_out)
+        .filter(|_| is_metered);
+    let claim = estimate.map(|it| account.claim(it, context.contact.round_trip()));
+    let reason = match claim.as_ref().is_some_and(Claim::is_throttled) {
+        true => Some(Paced::Work),
+        false => is_large(fan_out).then_some(Paced::Room),
+    };
+    let turn = Turn::ask(
+        &context.turns,
+        main_room.unwrap_or_default(),
+        fan_out,
+        claim,
+    );
+    if let Some(room) = audience {
+        let backlog = |room: &str| router.backlog(room, session);
+        if flood.sent(
+            room,
+            stanza.sent_len(),
+            router.limits(),
+            Instant::now(),
+            backlog,
+        ) {
+            context.metrics.paced(Paced::Flood);
+        }
+    }
+    turn.map(|turn| (turn, reason))
+}

@@ -1,0 +1,316 @@
+//! The streams that remote servers open: one task for each, between its socket and this node's proposals.
+//!
+//! These streams have no replicated state, so any node serves any of them. The machine of `xmpp-core` decides, and a stanza counts as
+//! accepted when its request is applied.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `handshake` | STARTTLS and the TLS handshake |
+//! | `peer` | what the machine asks about the certificate and the policy; refusals |
+//! | `intake` | prepares and proposes stanzas, and decides when reading pauses |
+//! | `senders` | the streams and the rates of each remote domain |
+//!
+//! | Kept for a stream | Bound |
+//! |---|---|
+//! | input | one stanza of [`READ_STANZA_BYTES`] (64 KiB before the peer has authenticated) and one read |
+//! | output | [`UNREAD_BYTES`] and one answer |
+//! | stanzas that are not yet accepted | the window of a session |
+
+mod handshake;
+mod intake;
+mod peer;
+mod senders;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::pki_types::CertificateDer;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, split};
+use tokio::time::{Instant, sleep_until, timeout};
+use tracing::debug;
+use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::framer::Framer;
+use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
+
+pub(crate) use self::handshake::secure;
+use self::intake::Intake;
+use self::peer::Peer;
+pub(super) use self::senders::Senders;
+use super::Federation;
+use crate::connection::{self, Outgoing, Welcome};
+use crate::replication::meter::LARGE_STANZA;
+use crate::runtime::admission::Unauthenticated;
+
+/// Prosody and ejabberd pass on stanzas of this size. One that exceeds `limits.max_stanza_bytes` is read, and bounced.
+const READ_STANZA_BYTES: usize = 512 << 10;
+/// Room for one read from a peer that sends much, and from one that sends little.
+const READ_BYTES: usize = 16 << 10;
+const FEW_BYTES: usize = 1024;
+/// The task stops reading from a peer that leaves this many bytes of answers unread.
+const UNREAD_BYTES: usize = 64 << 10;
+/// A stream without a stanza is closed after this time. Prosody never closes one itself.
+const IDLE: Duration = Duration::from_secs(1800);
+/// How long stanzas are still read after our closing tag.
+const DRAIN: Duration = Duration::from_secs(2);
+/// How long the end of a stream waits for the acceptance of its stanzas, and then for the peer.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Serves a stream inside TLS until it is over. `chain` is what the peer has shown in the handshake, unverified. The peer must
+/// authenticate by `authenticate_by`, and then gives its place among the `unauthenticated` back.
+pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
+    socket: S,
+    chain: Vec<CertificateDer<'static>>,
+    federation: Arc<Federation>,
+    unauthenticated: Unauthenticated,
+    authenticate_by: Instant,
+) {
+    let context = Arc::clone(&federation.context);
+    let Some(machine) = machine(&federation, true) else {
+        return;
+    };
+    let mut stream = Stream {
+        machine,
+        framer: Framer::for_server(context.limits.before_authentication()),
+        actions: Vec::new(),
+        out: Outgoing::default(),
+        intake: Intake::new(Arc::clone(&federation)),
+        peer: Peer::new(federation, chain, &unauthenticated),
+        unauthenticated: Some(unauthenticated),
+        ends_at: authenticate_by,
+        is_closing: false,
+    };
+    let (mut reader, mut writer) = split(socket);
+    stream.run(&mut reader, &mut writer).await;
+    stream.unauthenticated = None;
+    let patience = context.contact.patience(CLOSE_TIMEOUT);
+    let accepted = stream.intake.finish(patience).await;
+    stream.input(Input::Accepted(accepted));
+    stream.machine.finish(&mut stream.actions);
+    stream.perform();
+    debug!(
+        remote = stream.machine.remote(),
+        accepted, "an incoming server stream has ended"
+    );
+    let closing = connection::close(&mut reader, &mut writer, &mut stream.out, false);
+    let _ = timeout(CLOSE_TIMEOUT, closing).await;
+}
+
+/// There is none without the sealing key or without random numbers.
+fn machine(federation: &Federation, is_secure: bool) -> Option<IncomingStream> {
+    let settings = Settings {
+        is_secure,
+        max_stanza_bytes: federation.context.limits.framer.max_stanza_bytes,
+        idle_seconds: IDLE.as_secs(),
+        secret: federation.dialback()?,
+    };
+    Some(IncomingStream::new(settings, connection::stream_id().ok()?))
+}
+
+struct Stream {
+    machine: IncomingStream,
+    framer: Framer,
+    actions: Vec<Action>,
+    out: Outgoing,
+    intake: Intake,
+    peer: Peer,
+    unauthenticated: Option<Unauthenticated>,
+    /// The end of the time to authenticate, to be idle, or to close, whichever applies.
+    ends_at: Instant,
+    is_closing: bool,
+}
+
+impl Stream {
+    /// Reads and answers until the machine has ended.
+    async fn run(
+        &mut self,
+        reader: &mut (impl AsyncRead + Unpin),
+        writer: &mut (impl AsyncWrite + Unpin),
+    ) {
+        let context = Arc::clone(&self.peer.federation.context);
+        let (mut welcome, mut applied) = (context.welcome.subscribe(), context.applied.index());
+        let mut policy = context.applied.federation_changes();
+        welcome.mark_changed();
+        self.peer.prepare().await;
+        let (mut room, mut flushed, mut is_broken) = (FEW_BYTES, true, false);
+        let mut alarm = std::pin::pin!(sleep_until(self.ends_at));
+        loop {
+            let reading = self.advance();
+            if self.machine.has_ended() {
+                return;
+            }
+            if reading {
+                self.framer.buffer().reserve(room);
+            }
+            // A peer may send its stanzas and close its socket at once. Its input is still read.
+            if is_broken {
+                self.out.bytes.clear();
+            }
+            let writing = !is_broken && (!flushed || !self.out.is_empty());
+            // Each stanza postpones the deadline. It is cheaper to wake up too early than to move the timer.
+            let deadline = self.deadline();
+            if deadline < alarm.deadline() || alarm.is_elapsed() {
+                alarm.as_mut().reset(deadline);
+            }
+            let (has_pending, replaced) = (self.intake.has_pending(), self.intake.replaced());
+            tokio::select! {
+                read = reader.read_buf(self.framer.buffer()), if reading => match read {
+                    Ok(0) | Err(_) => self.input(Input::Abort(None)),
+                    Ok(bytes) => {
+                        room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
+                        self.wait_for_turn().await;
+                    }
+                },
+                done = self.out.put(writer), if writing => match done {
+                    Ok(all) => flushed = all,
+                    Err(_) => is_broken = true,
+                },
+                _ = applied.changed(), if has_pending => {}
+                () = self.intake.turn() => {}
+                _ = welcome.changed() => {
+                    if *welcome.borrow_and_update() == Welcome::Shut {
+                        self.close(Some(StreamCondition::SystemShutdown.into()));
+                    }
+                }
+                _ = policy.changed() => {
+                    if let Some(error) = self.peer.recheck(self.machine.pairs()).await {
+                        self.input(Input::Abort(Some(error)));
+                    }
+                }
+                () = replaced.notified() => {
+                    self.peer.refuse_at_limit("streams_per_domain");
+                    let error = StreamError::new(StreamCondition::Conflict);
+                    self.close(Some(error.with_text("your domain has opened too many streams")));
+                }
+                () = connection::displaced(self.unauthenticated.as_ref()) => {
+                    self.peer.refuse_at_limit("streams");
+                    self.close(Some(StreamCondition::ResourceConstraint.into()));
+                }
+                () = &mut alarm => self.tick(),
+            }
+        }
+    }
+
+    /// Handles the buffered frames, and proposes their stanzas. Returns whether the socket may be read.
+    fn advance(&mut self) -> bool {
+        if let Some(accepted) = self.intake.observe() {
+            self.input(Input::Accepted(accepted));
+        }
+        let (mut is_exhausted, stanzas) = (false, self.intake.stanzas());
+        while !is_exhausted && self.reads() {
+            let before = self.framer.buffer().len();
+            let next = self.framer.next_frame();
+            self.intake.read(before - self.framer.buffer().len());
+            match next {
+                Ok(None) => is_exhausted = true,
+                Ok(Some(frame)) => self.input(Input::Frame(frame)),
+                Err(error) => {
+                    let error = error.into();
+                    self.peer.faulted(self.machine.remote(), &error);
+                    self.input(Input::Abort(Some(error)));
+                }
+            }
+        }
+        self.intake.submit();
+        if self.intake.stanzas() > stanzas && !self.is_closing {
+            self.ends_at = Instant::now() + IDLE;
+        }
+        // The socket is read only when no frame is left, or the buffer would grow.
+        is_exhausted && self.reads()
+    }
+
+    fn reads(&self) -> bool {
+        !self.machine.has_ended() && self.out.len() < UNREAD_BYTES && self.intake.reads()
+    }
+
+    /// Lets other tasks run before the input of an unauthenticated peer, or a large stanza, is parsed.
+    async fn wait_for_turn(&mut self) {
+        if let Some(unauthenticated) = &self.unauthenticated {
+            return unauthenticated.step().await;
+        }
+        if self.framer.buffer().len() < LARGE_STANZA {
+            return;
+        }
+        let context = Arc::clone(&self.peer.federation.context);
+        let mut applied = context.applied.index();
+        let mut turn = std::pin::pin!(context.applied.meter().bulk.turn());
+        loop {
+            // Other streams may need the permits of what is accepted meanwhile.
+            if let Some(accepted) = self.intake.observe() {
+                self.input(Input::Accepted(accepted));
+            }
+            tokio::select! {
+                () = &mut turn => return,
+                _ = applied.changed(), if self.intake.has_pending() => {}
+            }
+        }
+    }
+
+    fn input(&mut self, input: Input) {
+        self.machine.handle(input, &self.peer, &mut self.actions);
+        self.perform();
+    }
+
+    fn perform(&mut self) {
+        for action in self.actions.drain(..) {
+            match action {
+                Action::Submit {
+                    pair,
+                    stanza,
+                    reject,
+                } => self.intake.push(pair, stanza, reject),
+                Action::Write(text) => self.out.bytes.extend_from_slice(text.as_bytes()),
+                Action::Restart => self.framer.reset(),
+                Action::Authenticated(pair) => {
+                    self.peer.authenticated(&pair);
+                    self.intake.add(pair);
+                    let accepted = self.peer.federation.context.limits.framer.max_stanza_bytes;
+                    self.framer
+                        .allow_stanzas_of(READ_STANZA_BYTES.max(2 * accepted));
+                    if self.unauthenticated.take().is_some() {
+                        self.ends_at = Instant::now() + IDLE;
+                    }
+                }
+                Action::Refused(pair, refusal) => self.peer.refused(&pair, &refusal),
+                Action::Faulted(error) => self.peer.faulted(self.machine.remote(), &error),
+                // Only the machine before TLS asks for that.
+                Action::StartTls(_) => {}
+            }
+        }
+    }
+
+    fn close(&mut self, error: Option<StreamError>) {
+        if !std::mem::replace(&mut self.is_closing, true) {
+            self.ends_at = Instant::now() + DRAIN;
+            self.input(Input::Close(error));
+        }
+    }
+
+    /// When the certificate of an authenticated peer expires.
+    fn expires(&self) -> Option<Instant> {
+        let is_open = self.unauthenticated.is_none() && !self.is_closing;
+        self.peer.expires.filter(|_| is_open)
+    }
+
+    fn deadline(&self) -> Instant {
+        [self.intake.waits_until(), self.expires()]
+            .into_iter()
+            .flatten()
+            .fold(self.ends_at, Instant::min)
+    }
+
+    fn tick(&mut self) {
+        let now = Instant::now();
+        self.intake.tick(now);
+        if self.expires().is_some_and(|it| it <= now) {
+            // A peer with a new certificate connects again (RFC 6120, 13.7.2.3).
+            let error = StreamError::new(StreamCondition::Reset);
+            self.close(Some(error.with_text("your certificate has expired")));
+        } else if self.ends_at <= now && self.is_closing {
+            self.input(Input::Abort(None));
+        } else if self.ends_at <= now {
+            let timeout = StreamError::new(StreamCondition::ConnectionTimeout)
+                .with_text("the stream was not authenticated in time");
+            self.close(self.unauthenticated.is_some().then_some(timeout));
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! Prepares the stanzas of an incoming stream for the log, proposes them, and decides when reading pauses.
+//!
+//! Like the stanzas of clients, they lose what only this server may write, and nicks and addresses for rooms are normalised. They never
+//! get relay passwords, the uptime or an invitation ticket, and cannot change a password.
+//!
+//! Reading pauses while the window is full, the stream waits for its turn, or its sender is too fast. Nothing is refused.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
+use xmpp_core::error::StanzaCondition;
+use xmpp_core::modules::{federation, invitations};
+use xmpp_core::router::{SessionId, StanzaPacker};
+use xmpp_core::stanza::Stanza;
+use xmpp_core::stream::server::incoming::Pair;
+
+use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Turn, Window};
+use crate::federation::Federation;
+use crate::replication::meter::Account;
+use crate::replication::proposals::CHUNK_BYTES;
+
+pub(super) struct Intake {
+    federation: Arc<Federation>,
+    /// By the numbers of their pairs.
+    origins: Vec<Origin>,
+    packer: StanzaPacker,
+    /// The pair of the stanzas in the packer.
+    current: usize,
+    /// Whether they may be proposed.
+    turn: Turn,
+    window: Window,
+    stanzas: u64,
+    flood: Flood,
+    /// Limits what is no stanza.
+    overhead: RateLimit,
+    /// The bytes of the stanzas in the packer that do not enter the log.
+    dropped: usize,
+    waits_until: Option<Instant>,
+    /// Is notified when a newer stream of the same sender replaces this one.
+    replaced: Arc<Notify>,
+    /// The bytes of the last frame.
+    frame_bytes: usize,
+}
+
+struct Origin {
+    pair: Pair,
+    route: SessionId,
+    sender: String,
+    account: Arc<Account>,
+}
+
+impl Intake {
+    pub(super) fn new(federation: Arc<Federation>) -> Self {
+        let now = Instant::now();
+        Self {
+            federation,
+            origins: Vec::new(),
+            packer: StanzaPacker::default(),
+            current: 0,
+            turn: Turn::default(),
+            window: Window::new(0),
+            stanzas: 0,
+            flood: Flood::new(now),
+            overhead: RateLimit::new(Rates::OVERHEAD, now),
+            dropped: 0,
+            waits_until: None,
+            replaced: Arc::default(),
+            frame_bytes: 0,
+        }
+    }
+
+    /// Adds an authenticated pair.
+    pub(super) fn add(&mut self, pair: Pair) {
+        let Federation {
+            context, senders, ..
+        } = &*self.federation;
+        let sender = federation::party_name(&pair.remote).to_string();
+        senders.join(&sender, &self.replaced, self.origins.is_empty());
+        // The command counts as a stanza, so that reconnecting is not free.
+        self.waits_until = self.waits_until.max(senders.charge(&sender, 1, 0));
+        // The remote server is up, so a route that waits for it tries again at once.
+        let (command, raw) = StanzaPacker::default().finish_remote(&pair.local, &pair.remote);
+        context.proposals.push(command, raw);
+        let account = context
+            .applied
+            .meter()
+            .open(&context.applied.router(), &sender);
+        self.origins.push(Origin {
+            route: SessionId::of_route(&pair.local, &pair.remote),
+            pair,
+            sender,
+            account,
+        });
+    }
+
+    /// The framer has taken this many bytes.
+    pub(super) fn read(&mut self, bytes: usize) {
+        self.overhead.read(bytes);
+        self.frame_bytes = bytes;
+    }
+
+    /// Takes the stanza of the last frame. It is answered by an error if there is a `reject`.
+    pub(super) fn push(
+        &mut self,
+        pair: usize,
+        mut stanza: Stanza,
+        mut reject: Option<StanzaCondition>,
+    ) {
+        self.overhead.refund(self.frame_bytes + FREE_BYTES);
+        if pair != self.current || self.packer.len() >= CHUNK_BYTES / 2 {
+            self.submit();
+            self.current = pair;
+        }
+        let (context, origin) = (&self.federation.context, &self.origins[pair]);
+        let router = context.applied.router();
+        if reject.is_none() {
+            stanza.remove_forgeries(|domain| router.is_local(domain));
+            invitations::hide_tokens(&router, &mut stanza);
+            let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
+            reject = stanza.normalise_for_rooms(has_rooms).err();
+        }
+        let sender = (origin.route, &origin.account, &mut self.flood);
+        let asked = connection::pace(context, &router, sender, &stanza, true);
+        drop(router);
+        if let Some(condition) = reject {
+            context.metrics.rejected(condition);
+        }
+        match (asked, &mut self.turn) {
+            (None, _) => {}
+            (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
+            (Some((turn, reason)), _) => {
+                if let Some(reason) = reason {
+                    context.metrics.paced(reason);
+                }
+                self.submit();
+                self.turn = turn;
+            }
+        }
+        self.packer
+            .push(&stanza, &self.origins[pair].pair.local, reject);
+        self.stanzas += 1;
+        self.dropped += self.frame_bytes.saturating_sub(stanza.sent_len());
+    }
+
+    /// Proposes the stanzas in the packer if it is their turn, and finds out how long reading must pause.
+    pub(super) fn submit(&mut self) {
+        let mut waits = self.overhead.waits_until(Instant::now());
+        if !self.packer.is_empty() && !self.turn.is_later() {
+            let Federation {
+                context, senders, ..
+            } = &*self.federation;
+            let Origin { pair, sender, .. } = &self.origins[self.current];
+            let (stanzas, bytes) = (self.packer.count(), self.packer.len());
+            let (command, raw) = self.packer.finish_remote(&pair.local, &pair.remote);
+            let request = context.proposals.push(command, raw);
+            self.window
+                .submit(stanzas.into(), bytes as u64, request, self.turn.take());
+            let bytes = bytes + std::mem::take(&mut self.dropped);
+            waits = waits.max(senders.charge(sender, stanzas, bytes));
+        }
+        self.waits_until = self.waits_until.max(waits).max(self.flood.waits_until());
+    }
+
+    /// The number of accepted stanzas, if it has grown.
+    pub(super) fn observe(&mut self) -> Option<u64> {
+        let context = &self.federation.context;
+        let accepted = self.window.accepted_by(context.applied.last_request());
+        let has_grown = self
+            .window
+            .accepted(accepted, |took| context.metrics.accepted(took));
+        has_grown.then_some(accepted)
+    }
+
+    /// Whether a further frame may be handled.
+    pub(super) fn reads(&self) -> bool {
+        let (stanzas, bytes) = (self.packer.count().into(), self.packer.len() as u64);
+        self.waits_until.is_none()
+            && !self.turn.is_later()
+            && self
+                .window
+                .is_open(&self.federation.context.limits, stanzas, bytes)
+    }
+
+    /// The number of stanzas so far.
+    pub(super) fn stanzas(&self) -> u64 {
+        self.stanzas
+    }
+
+    /// Whether proposed stanzas are not accepted yet.
+    pub(super) fn has_pending(&self) -> bool {
+        !self.window.is_empty()
+    }
+
+    pub(super) fn waits_until(&self) -> Option<Instant> {
+        self.waits_until
+    }
+
+    pub(super) fn tick(&mut self, now: Instant) {
+        self.waits_until = self.waits_until.filter(|it| *it > now);
+    }
+
+    pub(super) fn replaced(&self) -> Arc<Notify> {
+        Arc::clone(&self.replaced)
+    }
+
+    /// Returns when the turn comes that the stream waits for. Cancel-safe.
+    pub(super) async fn turn(&mut self) {
+        match self.turn.is_later() {
+            true => self.turn.come().await,
+            false => std::future::pending().await,
+        }
+    }
+
+    /// Proposes all that was read, waits for its acceptance for at most `patience`, and returns the number of accepted stanzas.
+    pub(super) async fn finish(&mut self, patience: Duration) -> u64 {
+        let context = Arc::clone(&self.federation.context);
+        let mut applied = context.applied.index();
+        let accept = async {
+            loop {
+                self.submit();
+                self.observe();
+                if self.packer.is_empty() && !self.has_pending() {
+                    break;
+                }
+                tokio::select! {
+                    _ = applied.changed() => {}
+                    () = self.turn() => {}
+                }
+            }
+        };
+        let _ = timeout(patience, accept).await;
+        // A peer without XEP-0198 will not send the stanza again, so it goes without its turn.
+        self.turn.take();
+        self.submit();
+        self.window.accepted_by(context.applied.last_request())
+    }
+}
+
+impl Drop for Intake {
+    fn drop(&mut self) {
+        if !self.origins.is_empty() {
+            let names = self.origins.iter().map(|it| it.sender.as_str());
+            self.federation.senders.leave(names, &self.replaced);
+        }
+    }
+}

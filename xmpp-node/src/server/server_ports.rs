@@ -1,0 +1,125 @@
+//! Opens the ports for remote servers while federation is enabled and this node serves streams.
+//!
+//! A node that does not serve refuses the TCP connection, because other servers try the next SRV target only then. A port that cannot
+//! be opened is reported and retried, and never stops the node. Without federation, this task only waits for a change of the settings.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+use tokio_util::sync::DropGuard;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::{info, warn};
+use xmpp_core::modules::federation;
+use xmpp_node_api::status::FederationPort;
+
+use crate::connection::Welcome;
+use crate::node::Node;
+use crate::node::parts::{bind, server_bounds};
+use crate::ports::listener::{self, Port, Shared};
+use crate::ports::proxies::Proxies;
+use crate::runtime::admission::Admission;
+
+const RETRY: Duration = Duration::from_secs(1);
+
+/// A port. Dropping the guard closes it.
+struct Listener {
+    status: FederationPort,
+    guard: Option<DropGuard>,
+}
+
+/// Follows the settings for ever.
+pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
+    let context = &node.streams;
+    let (mut settings, mut welcome) = (
+        context.applied.federation_changes(),
+        context.welcome.subscribe(),
+    );
+    // Until then, the settings may be outdated.
+    let _ = context.contact.watch().wait_for(|is_open| *is_open).await;
+    let (mut listeners, mut displacing) = (Vec::new(), None);
+    loop {
+        settings.mark_unchanged();
+        let is_serving = *welcome.borrow_and_update() == Welcome::Open;
+        let is_enabled = federation::is_enabled(&context.applied.router());
+        if !is_enabled {
+            listeners.clear();
+            node.federation.forget_roots().await;
+        } else if listeners.is_empty() {
+            listeners = closed(&node);
+            displacing.get_or_insert_with(|| admit(&node, &mut shared));
+        }
+        for listener in &mut listeners {
+            if !is_serving {
+                listener.guard = None;
+                listener.status.error = Some("the node is not ready".to_owned());
+            } else if listener.guard.is_none() {
+                listener.open(&node, &shared);
+            }
+        }
+        node.federation
+            .set_ports(listeners.iter().map(|it| it.status.clone()).collect());
+        let has_failed = is_serving && listeners.iter().any(|it| it.guard.is_none());
+        tokio::select! {
+            _ = settings.changed() => {}
+            _ = welcome.changed() => {}
+            () = sleep(RETRY), if has_failed => {}
+        }
+    }
+}
+
+fn closed(node: &Node) -> Vec<Listener> {
+    let listener = |&(address, direct_tls)| Listener {
+        status: FederationPort {
+            address,
+            direct_tls,
+            error: None,
+        },
+        guard: None,
+    };
+    node.settings.listen.servers.iter().map(listener).collect()
+}
+
+/// Gives remote servers their own admission control, so that they never take the place of a client or a bridge.
+fn admit(node: &Node, shared: &mut Shared) -> AbortOnDropHandle<()> {
+    let bounds = server_bounds(&node.settings.federation, node.admission.max_connections());
+    let admission = Admission::for_servers(bounds);
+    shared.admission = Arc::clone(&admission);
+    AbortOnDropHandle::new(tokio::spawn(async move { admission.displace_slow().await }))
+}
+
+impl Listener {
+    fn open(&mut self, node: &Node, shared: &Shared) {
+        let port = Port::Server {
+            federation: Arc::clone(&node.federation),
+            is_direct: self.status.direct_tls,
+        };
+        let socket = match bind(self.status.address, port.key()) {
+            Ok(socket) => socket,
+            Err(error) => {
+                let error = format!("{error:#}");
+                if self.status.error.as_ref() != Some(&error) {
+                    warn!(%error, "cannot open a port for remote servers; retrying");
+                }
+                self.status.error = Some(error);
+                return;
+            }
+        };
+        self.status.address = socket.local_addr().unwrap_or(self.status.address);
+        self.status.error = None;
+        info!(address = %self.status.address, key = port.key(), "listening for remote servers");
+        let proxies = Proxies {
+            trusted: node.settings.federation.trusted_proxies.clone(),
+            proxy_protocol: true,
+        };
+        let stop = node.stop.child_token();
+        self.guard = Some(stop.clone().drop_guard());
+        shared.tasks.spawn(listener::accept(
+            socket,
+            port,
+            proxies,
+            shared.clone(),
+            stop,
+        ));
+    }
+}
