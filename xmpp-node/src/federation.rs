@@ -9,6 +9,7 @@
 //! While federation is off, [`Federation`] holds no CA certificates and runs no task.
 
 pub(crate) mod incoming;
+pub(crate) mod outgoing;
 pub(crate) mod trust;
 
 use std::sync::{Arc, Mutex};

@@ -40,6 +40,7 @@ use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
 use crate::connection::{StreamContext, Welcome};
 use crate::federation::Federation;
+use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
 use crate::node::status::{Capacities, Since};
 use crate::observability::events::Event;
@@ -75,6 +76,7 @@ pub struct Node {
     pub(crate) consensus: Arc<Consensus>,
     pub(crate) streams: Arc<StreamContext>,
     pub(crate) federation: Arc<Federation>,
+    pub(crate) outgoing: Arc<Links>,
     pub(crate) peers: Peers,
     pub(crate) identity: Mutex<Option<Identity>>,
     pub(crate) started: Instant,
@@ -204,6 +206,7 @@ impl Node {
             settings,
             consensus,
             streams,
+            outgoing: Links::new(Arc::clone(&federation), Arc::new(SystemNetwork::default())),
             federation,
             peers,
             identity: Mutex::new(Some(identity)),

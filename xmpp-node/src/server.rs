@@ -174,6 +174,7 @@ impl Node {
         self.spawn(tasks, |_| files.run());
         self.spawn(tasks, Self::watch_capacities);
         self.spawn(tasks, Self::follow_size);
+        self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
         self.spawn(tasks, sync_directories);
         self.spawn(tasks, Self::follow_acme);
         let socket = admin::listen::socket(&listen.socket)

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
-    ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable,
+    ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
 };
 use xmpp_node_api::config::Limits;
 
@@ -54,6 +54,7 @@ pub struct AppliedState {
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
+    stamp: AtomicU64,
     commit_interest: CommitInterest,
     meter: Meter,
     guard: Arc<Guard>,
@@ -77,6 +78,7 @@ impl AppliedState {
             streams: Mutex::default(),
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
+            stamp: AtomicU64::new(0),
             commit_interest: CommitInterest::default(),
             meter: Meter::default(),
             guard: Arc::default(),
@@ -185,6 +187,12 @@ impl AppliedState {
         self.last_request.load(Ordering::Acquire)
     }
 
+    /// The timestamp of the last entry that was applied, in milliseconds since 1970; 0 before the first. Unlike this node's clock, it
+    /// can be compared with the times in the state.
+    pub(crate) fn stamp(&self) -> u64 {
+        self.stamp.load(Ordering::Relaxed)
+    }
+
     /// Waits until this request of this node is applied. Cancel-safe.
     pub async fn wait_for(&self, request: u64) {
         let mut index = self.index();
@@ -254,6 +262,8 @@ impl AppliedState {
             };
             for (index, batch) in entries {
                 if let Some(batch) = batch {
+                    let stamp = stamp_of(batch).unwrap_or_default();
+                    self.stamp.store(stamp, Ordering::Relaxed);
                     let before = router.ledger().accepted;
                     let senders = self.commit_interest.senders(batch, &router);
                     // The router would leave out an event that equals the last one of the entry before.

@@ -1,0 +1,202 @@
+//! Outgoing links: each delivers the replicated queue of one route to a remote server.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `claims` | when this node claims a route |
+//! | `attachment` | the commands for a claimed route |
+//! | `discovery`, `addresses` | the addresses of a domain, and which of them are allowed |
+//! | `dialer`, `negotiation` | the attempts at those addresses; TLS and authentication |
+//! | `link` | writes the queue, and confirms it |
+//! | `trial` | tests a domain step by step, for the doctor |
+//! | `network` | DNS and TCP |
+//!
+//! A task makes one attempt and serves one link. It then gives the route up, and the replicated state decides about back-off and bounces.
+
+mod addresses;
+mod attachment;
+mod claims;
+mod dialer;
+mod discovery;
+mod failure;
+mod link;
+mod negotiation;
+mod network;
+#[cfg(test)]
+mod tests;
+mod trial;
+
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep};
+use tracing::{debug, info};
+use xmpp_core::modules::federation;
+use xmpp_core::router::{LinkFault, SessionId};
+
+use self::attachment::Attachment;
+use self::dialer::{Dialer, Dialled};
+use self::discovery::{Destination, Discovered};
+use self::failure::Failure;
+use self::link::End;
+use self::negotiation::{Credentials, Pair};
+pub(crate) use self::network::{Network, SystemNetwork};
+use super::Federation;
+use crate::connection::Welcome;
+use crate::replication::applied_state::AppliedState;
+use crate::replication::leader_contact::LeaderContact;
+use crate::replication::proposals::Proposals;
+
+/// The outgoing links of this node.
+#[derive(Debug)]
+pub(crate) struct Links {
+    applied: Arc<AppliedState>,
+    proposals: Arc<Proposals>,
+    contact: Arc<LeaderContact>,
+    welcome: watch::Receiver<Welcome>,
+    keys: Arc<dyn Keys>,
+    network: Arc<dyn Network>,
+}
+
+/// Where the credentials come from.
+#[async_trait]
+trait Keys: Debug + Send + Sync {
+    /// The credentials of a local domain; `None` while the node belongs to no cluster.
+    async fn credentials(&self, local: &str) -> Option<Credentials>;
+}
+
+#[async_trait]
+impl Keys for Federation {
+    async fn credentials(&self, local: &str) -> Option<Credentials> {
+        let roots = self.roots().await;
+        Some(Credentials {
+            roots,
+            // A peer may accept dialback even if the certificate does not cover the domain.
+            certificate: self.shown_for(local),
+            dialback: self.dialback()?,
+        })
+    }
+}
+
+impl Links {
+    pub(crate) fn new(federation: Arc<Federation>, network: Arc<dyn Network>) -> Arc<Self> {
+        let context = Arc::clone(&federation.context);
+        Arc::new(Self {
+            applied: Arc::clone(&context.applied),
+            proposals: Arc::clone(&context.proposals),
+            contact: Arc::clone(&context.contact),
+            welcome: context.welcome.subscribe(),
+            keys: federation,
+            network,
+        })
+    }
+
+    /// Serves routes until this future is dropped.
+    pub(crate) async fn run(self: Arc<Self>) {
+        claims::run(self).await;
+    }
+
+    /// Claims a route, connects, and serves the link. `slot` is held until the attempt to connect ends.
+    async fn serve(&self, id: SessionId, epoch: u32, slot: Arc<Notify>) {
+        let Some(attachment) = Attachment::claim(self, id, epoch).await else {
+            drop(slot);
+            // The route may still need a link.
+            return sleep(claims::RANK_DELAY).await;
+        };
+        let names = attachment
+            .session(&self.applied.router())
+            .and_then(|session| {
+                let route = session.route()?;
+                Some((
+                    route.local.clone(),
+                    session.name.domain().to_owned(),
+                    route.failure.is_some(),
+                ))
+            });
+        let Some((local, remote, has_failed)) = names else {
+            return;
+        };
+        let (local, remote) = (local.as_str(), remote.as_str());
+        let (pair, deadline) = (Pair { local, remote }, Instant::now() + ATTEMPT_TIMEOUT);
+        let connecting = async {
+            self.dial(pair, &self.discover(remote).await?, deadline)
+                .await
+        };
+        let dialled = tokio::select! {
+            dialled = connecting => dialled,
+            () = slot.notified() => Err(Failure::new(LinkFault::Connect, DISPLACED)),
+            () = attachment.ended() => return,
+        };
+        drop(slot);
+        let (end, written) = match dialled {
+            Ok(Dialled {
+                stream,
+                negotiated,
+                candidate,
+            }) => {
+                if attachment.establish().await.is_none() {
+                    return;
+                }
+                debug!(local, remote, address = %candidate, ?negotiated, "outgoing link established");
+                link::serve(&attachment, stream, negotiated).await
+            }
+            Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
+        };
+        match end {
+            End::Failed(cause, error) => {
+                match has_failed {
+                    true => debug!(
+                        local,
+                        remote,
+                        cause = cause.as_str(),
+                        error,
+                        "outgoing link failed again"
+                    ),
+                    false => info!(
+                        local,
+                        remote,
+                        cause = cause.as_str(),
+                        error,
+                        "outgoing link failed"
+                    ),
+                }
+                attachment.fail(cause, error, written);
+            }
+            End::Closed | End::Detached => debug!(local, remote, ?end, "outgoing link ended"),
+        }
+    }
+
+    async fn discover(&self, remote: &str) -> Result<Discovered, Failure> {
+        let destination = Destination::new(federation::settings(&self.applied.router()), remote);
+        destination.discover(&*self.network).await
+    }
+
+    async fn dial(
+        &self,
+        pair: Pair<'_>,
+        discovered: &Discovered,
+        deadline: Instant,
+    ) -> Result<Dialled, Failure> {
+        let credentials = self.keys.credentials(pair.local).await;
+        let no_key = || Failure::new(LinkFault::Connect, "this node has no sealing key yet");
+        let dialer = Dialer {
+            network: &*self.network,
+            discovered,
+            pair,
+            credentials: &credentials.ok_or_else(no_key)?,
+            deadline,
+        };
+        dialer.dial().await
+    }
+
+    /// Whether this node stops, or has lost the quorum.
+    fn is_shut(&self) -> bool {
+        *self.welcome.borrow() == Welcome::Shut
+    }
+}
+
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(60);
+const DISPLACED: &str =
+    "the server responded too slowly while many other links were being established";

@@ -1,0 +1,111 @@
+//! This node's claim on a route, and the commands that it proposes for it.
+
+use std::sync::Arc;
+
+use xmpp_core::router::{Command, LinkFault, RouteStep, Router, Session, SessionId};
+
+use super::Links;
+use crate::connection::Welcome;
+use crate::replication::applied_state::Signal;
+
+/// A claim, which may not be decided yet. Dropping it gives the route up, so no route stays attached without a task.
+pub(super) struct Attachment<'a> {
+    pub(super) links: &'a Links,
+    pub(super) signal: Arc<Signal>,
+    route: SessionId,
+    /// The number of the request that claimed the route.
+    stream: u64,
+    is_released: bool,
+}
+
+impl<'a> Attachment<'a> {
+    /// Claims the route if it still has this epoch. `None` if another node was first, or if this node stops.
+    pub(super) async fn claim(links: &'a Links, route: SessionId, epoch: u32) -> Option<Self> {
+        let step = RouteStep::Claim { epoch };
+        let mut attachment = Self {
+            links,
+            signal: links.applied.watch_session(route),
+            route,
+            stream: links.proposals.propose(&Command::Route { route, step }),
+            is_released: false,
+        };
+        attachment.applied(attachment.stream).await?;
+        attachment.is_released = attachment.session(&links.applied.router()).is_none();
+        (!attachment.is_released).then_some(attachment)
+    }
+
+    /// The session of the route, as long as this attachment serves it.
+    pub(super) fn session<'r>(&self, router: &'r Router) -> Option<&'r Session> {
+        let session = router.session(self.route);
+        session.filter(|it| it.is_served_by(self.links.applied.run(), self.stream))
+    }
+
+    /// Returns when the route is no longer attached, or when this node stops. Cancel-safe.
+    pub(super) async fn ended(&self) {
+        while !self.links.is_shut() && self.session(&self.links.applied.router()).is_some() {
+            self.signal.changed().await;
+        }
+    }
+
+    /// Reports that the link is authenticated, and waits for the decision. `None` if this node stops.
+    pub(super) async fn establish(&self) -> Option<()> {
+        let stream = self.stream;
+        self.applied(self.propose(RouteStep::Established { stream }))
+            .await
+    }
+
+    /// The peer has received everything up to this position.
+    pub(super) fn acknowledge(&self, upto: u64) {
+        self.links.proposals.propose_idly(&Command::Acknowledge {
+            session: self.route,
+            stream: self.stream,
+            upto,
+        });
+    }
+
+    /// Bounces the first stanza of the queue, which has this position.
+    pub(super) fn too_large(&self, position: u64) {
+        let stream = self.stream;
+        self.propose(RouteStep::TooLarge { stream, position });
+    }
+
+    /// Gives the route up after a failure. `written` is the last position that may have reached the peer.
+    pub(super) fn fail(mut self, cause: LinkFault, detail: String, written: u64) {
+        self.is_released = true;
+        self.propose(RouteStep::Failed {
+            stream: self.stream,
+            cause,
+            detail,
+            written,
+        });
+    }
+
+    fn propose(&self, step: RouteStep) -> u64 {
+        let route = self.route;
+        self.links
+            .proposals
+            .propose(&Command::Route { route, step })
+    }
+
+    async fn applied(&self, request: u64) -> Option<()> {
+        let mut welcome = self.links.welcome.clone();
+        tokio::select! {
+            () = self.links.applied.wait_for(request) => Some(()),
+            _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+        }
+    }
+}
+
+impl Drop for Attachment<'_> {
+    fn drop(&mut self) {
+        if !self.is_released {
+            self.links.proposals.propose(&Command::Detach {
+                session: self.route,
+                stream: self.stream,
+                closed: false,
+            });
+        }
+        // A node that stops waits for its streams first, and then for their commands.
+        self.links.applied.unwatch_session(self.route, &self.signal);
+    }
+}

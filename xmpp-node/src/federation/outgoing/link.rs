@@ -1,0 +1,391 @@
+//! An established link: writes the replicated queue of a route to its stream, and confirms what the peer has received.
+//!
+//! A link never writes a stanza twice. It writes only while this node has contact with the leader, because another node may otherwise
+//! have taken the route.
+//!
+//! A peer without XEP-0198 answers pings on a link of its own, which may be down while this one works. So if the answers stay away,
+//! the stream is closed in order. The peer's closing tag then proves that it has read everything (RFC 6120, 4.4), and nothing is sent again.
+//!
+//! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives, in bursts of up to 2 MiB.
+
+use std::io;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, split};
+use tokio::time::{Instant, sleep_until, timeout};
+use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::framer::Framer;
+use xmpp_core::jid::Jid;
+use xmpp_core::ns;
+use xmpp_core::router::{Item, LinkFault, Session, ping_id};
+use xmpp_core::stanza::Kind;
+use xmpp_core::stream::confirmation::Mode;
+use xmpp_core::stream::handled_too_high;
+use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
+use xmpp_core::xml::element;
+
+use super::attachment::Attachment;
+use super::negotiation::{CONNECTION_CLOSED, READ_BYTES, Stream, TOO_MUCH_DATA, next_step};
+use crate::connection::Outgoing;
+
+/// How a link has ended.
+#[derive(Debug)]
+pub(super) enum End {
+    /// The route no longer belongs to this link.
+    Detached,
+    /// The link was closed on purpose, or nothing was waiting for it.
+    Closed,
+    Failed(LinkFault, String),
+}
+
+/// Why this side has sent its closing tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Closing {
+    Idle,
+    Stopping,
+    Unanswered,
+}
+
+struct Link<'a> {
+    attachment: &'a Attachment<'a>,
+    negotiated: Negotiated,
+    framer: Framer,
+    machine: OutgoingStream,
+    out: Outgoing,
+    is_flushed: bool,
+    in_flight: InFlight,
+    epoch: u32,
+    start: Instant,
+    /// The queue has more than was written.
+    has_more: bool,
+    /// The next stanza must wait until all earlier ones are confirmed.
+    is_draining: bool,
+    /// The bytes that the peer may still send.
+    allowance: usize,
+    idle_at: Duration,
+    /// With the time until which the peer may take to close too.
+    closing: Option<(Closing, Duration)>,
+    /// Writing has failed. The peer's last bytes may say why, and are read until this time.
+    broken: Option<(io::Error, Duration)>,
+}
+
+/// Serves a link until it ends. Also returns the last position that was written.
+pub(super) async fn serve(
+    attachment: &Attachment<'_>,
+    stream: Stream,
+    negotiated: Negotiated,
+) -> (End, u64) {
+    let links = attachment.links;
+    let state = |it: &Session| (it.epoch, it.queue.confirmed());
+    let Some((epoch, confirmed)) = attachment.session(&links.applied.router()).map(state) else {
+        return (End::Detached, 0);
+    };
+    let (mut reader, mut writer) = split(stream.socket);
+    let mut link = Link {
+        attachment,
+        negotiated,
+        framer: stream.framer,
+        machine: stream.machine,
+        out: Outgoing::default(),
+        is_flushed: true,
+        in_flight: InFlight::new(negotiated.mode, confirmed),
+        epoch,
+        start: Instant::now(),
+        has_more: true,
+        is_draining: false,
+        allowance: MAX_ALLOWANCE,
+        idle_at: IDLE_TIMEOUT,
+        closing: None,
+        broken: None,
+    };
+    let mut gate = links.contact.watch();
+    let mut alarm = std::pin::pin!(sleep_until(link.start));
+    let end = loop {
+        if let Err(end) = link.advance() {
+            break end;
+        }
+        let deadline = link.start + link.deadline();
+        // It is cheaper to wake up too early now and then than to move the timer for each stanza.
+        if deadline < alarm.deadline() || alarm.is_elapsed() {
+            alarm.as_mut().reset(deadline);
+        }
+        gate.mark_unchanged();
+        let is_open = links.contact.is_open();
+        let writes = is_open && !link.is_sent() && link.broken.is_none();
+        link.framer.buffer().reserve(READ_BYTES);
+        tokio::select! {
+            read = reader.read_buf(link.framer.buffer()) => if let Err(end) = link.count(read) {
+                break end;
+            },
+            done = link.out.put(&mut writer), if writes => match done {
+                Ok(is_flushed) => link.is_flushed = is_flushed,
+                Err(error) => link.broken = Some((error, link.start.elapsed() + LINGER)),
+            },
+            () = attachment.signal.changed() => {}
+            _ = gate.changed(), if !is_open => {}
+            () = &mut alarm => {}
+        }
+    };
+    if !matches!(end, End::Detached) && links.contact.is_open() {
+        let goodbye = async {
+            while !link.out.put(&mut writer).await? {}
+            writer.shutdown().await?;
+            // Closing a socket with unread bytes would reset the connection.
+            let mut rest = (&mut reader).take(MAX_ALLOWANCE as u64);
+            tokio::io::copy(&mut rest, &mut tokio::io::sink()).await
+        };
+        let _ = timeout(LINGER, goodbye).await;
+    }
+    (end, link.in_flight.written())
+}
+
+impl Link<'_> {
+    /// Does everything that needs no waiting.
+    fn advance(&mut self) -> Result<(), End> {
+        let now = self.start.elapsed();
+        self.receive(now)?;
+        if self.attachment.signal.take_change() || self.has_more {
+            let attachment = self.attachment;
+            let router = attachment.links.applied.router();
+            let session = attachment.session(&router).ok_or(End::Detached)?;
+            if session.queue.confirmed() > self.in_flight.written() {
+                let detail = "the server answered a ping that was not sent";
+                return Err(End::Failed(LinkFault::Lost, detail.to_owned()));
+            }
+            self.in_flight.confirm(session.queue.confirmed(), now);
+            if self.closing.is_none() && attachment.links.contact.is_open() {
+                self.fill(session, now);
+            }
+            self.has_more = session.queue.end() > self.in_flight.written();
+        }
+        self.tick(now)
+    }
+
+    /// Handles the frames that have arrived.
+    fn receive(&mut self, now: Duration) -> Result<(), End> {
+        let (mut text, mut confirmed) = (String::new(), None);
+        let result = loop {
+            let fault = match next_step(&mut self.framer, &mut self.machine, &mut text) {
+                None => break Ok(()),
+                Some(Ok(Step::Acknowledged(h))) => match self.in_flight.acknowledged(h, now) {
+                    Ok(position) => {
+                        confirmed = position.or(confirmed);
+                        continue;
+                    }
+                    Err(sent) => {
+                        let error = handled_too_high(h, sent);
+                        self.machine.close(Some(&error), &mut text);
+                        Fault::Invalid(error)
+                    }
+                },
+                Some(Ok(Step::Closed)) if self.is_confirmed_by_closing() => {
+                    confirmed = Some(self.in_flight.written());
+                    break Err(End::Closed);
+                }
+                Some(Ok(Step::Closed)) => Fault::Closed,
+                Some(Ok(_)) => continue,
+                Some(Err(fault)) => fault,
+            };
+            break Err(match fault.blames_stanza() && !self.in_flight.is_empty() {
+                true => End::Failed(LinkFault::Rejected, fault.to_string()),
+                false => self.lost(&fault.to_string()),
+            });
+        };
+        self.out.bytes.extend_from_slice(text.as_bytes());
+        if let Some(position) = confirmed {
+            self.attachment.acknowledge(position);
+        }
+        result
+    }
+
+    fn is_confirmed_by_closing(&self) -> bool {
+        self.negotiated.mode == Mode::Plain && self.closing.is_some() && self.is_sent()
+    }
+
+    /// Copies stanzas from the queue to the write buffer.
+    fn fill(&mut self, session: &Session, now: Duration) {
+        let Some(route) = session.route() else { return };
+        let clock = self.attachment.links.applied.stamp();
+        self.is_draining &= !self.in_flight.is_empty();
+        for item in session.queue.after(self.in_flight.written()) {
+            if self.is_draining || !self.in_flight.has_room() || self.out.len() >= FILL_BYTES {
+                break;
+            }
+            let position = self.in_flight.written() + 1;
+            let delay = delay(item, clock, &route.local);
+            // A delay must not make a stanza too large.
+            match self.write(item, &delay).or_else(|| self.write(item, "")) {
+                Some(bytes) => {
+                    self.in_flight.wrote(bytes, now);
+                    self.allowance = MAX_ALLOWANCE.min(self.allowance + 2 * bytes);
+                    self.idle_at = now + IDLE_TIMEOUT;
+                    self.is_draining = position <= route.careful_until;
+                }
+                None if self.in_flight.is_empty() => {
+                    self.attachment.too_large(position);
+                    self.in_flight.skip();
+                }
+                None => self.is_draining = true,
+            }
+            if self.is_draining {
+                self.in_flight.hurry();
+            }
+            self.ask(now);
+        }
+    }
+
+    /// Appends a stanza and returns its size, unless it exceeds the peer's limit.
+    fn write(&mut self, item: &Item, insert: &str) -> Option<usize> {
+        let (before, to) = (self.out.len(), item.recipient().map(Jid::as_str));
+        item.stanza
+            .write_to_server(&mut self.out.bytes, to, insert.as_bytes());
+        let bytes = self.out.len() - before;
+        if self.negotiated.max_bytes.is_some_and(|max| bytes > max) {
+            self.out.bytes.truncate(before);
+            return None;
+        }
+        Some(bytes)
+    }
+
+    /// Appends a request for confirmation if one is due.
+    fn ask(&mut self, now: Duration) {
+        if self.in_flight.take_request(now) {
+            let mut text = String::new();
+            let id = || ping_id(self.epoch, self.in_flight.written());
+            self.machine.ask(id, &mut text);
+            self.out.bytes.extend_from_slice(text.as_bytes());
+        }
+    }
+
+    fn tick(&mut self, now: Duration) -> Result<(), End> {
+        if let Some((error, until)) = &self.broken {
+            return match now >= *until {
+                true => Err(self.lost(&error.to_string())),
+                false => Ok(()),
+            };
+        }
+        let is_stopping = self.attachment.links.is_shut();
+        if let Some((reason, until)) = &mut self.closing {
+            if is_stopping {
+                (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
+            }
+            return match now >= *until {
+                true => Err(self.lost("the server did not close the stream")),
+                false => Ok(()),
+            };
+        }
+        let is_unanswered = self.in_flight.timeout_at().is_some_and(|it| now >= it);
+        if is_stopping {
+            if self.negotiated.mode == Mode::Managed {
+                self.in_flight.hurry();
+                self.ask(now);
+            }
+            self.close(None);
+            self.closing = Some((Closing::Stopping, now + CLOSE_TIMEOUT));
+        } else if is_unanswered && self.negotiated.mode == Mode::Managed {
+            self.close(Some(StreamCondition::ConnectionTimeout));
+            return Err(self.lost("the server does not acknowledge stanzas"));
+        } else if is_unanswered {
+            self.close(None);
+            let until = now + UNANSWERED_CLOSE_TIMEOUT + self.in_flight.time_to_drain();
+            self.closing = Some((Closing::Unanswered, until));
+        } else if self.is_idle() && now >= self.idle_at {
+            self.close(None);
+            self.closing = Some((Closing::Idle, now + CLOSE_TIMEOUT));
+        } else {
+            self.ask(now);
+        }
+        Ok(())
+    }
+
+    fn deadline(&self) -> Duration {
+        match (&self.broken, self.closing) {
+            (Some((_, until)), _) => *until,
+            (None, Some((_, until))) => until,
+            (None, None) => {
+                let idle = self.is_idle().then_some(self.idle_at);
+                let times = [
+                    idle,
+                    self.in_flight.next_request(),
+                    self.in_flight.timeout_at(),
+                ];
+                let earliest = times.into_iter().flatten().min();
+                earliest.unwrap_or_else(|| self.start.elapsed() + IDLE_TIMEOUT)
+            }
+        }
+    }
+
+    fn close(&mut self, condition: Option<StreamCondition>) {
+        let (error, mut text) = (condition.map(StreamError::new), String::new());
+        self.machine.close(error.as_ref(), &mut text);
+        self.out.bytes.extend_from_slice(text.as_bytes());
+    }
+
+    /// Accounts for the result of a read.
+    fn count(&mut self, read: io::Result<usize>) -> Result<(), End> {
+        match read.map(|bytes| (bytes, self.allowance.checked_sub(bytes))) {
+            Ok((0, _)) => return Err(self.lost(CONNECTION_CLOSED)),
+            Ok((_, Some(rest))) => self.allowance = rest,
+            Ok((_, None)) => return Err(End::Failed(LinkFault::Lost, TOO_MUCH_DATA.to_owned())),
+            // Many servers omit TLS's `close_notify`.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                return Err(self.lost(CONNECTION_CLOSED));
+            }
+            Err(error) => {
+                // The peer may never have received the bytes, so this is no mere lack of answers.
+                self.is_flushed = false;
+                return Err(self.lost(&error.to_string()));
+            }
+        }
+        Ok(())
+    }
+
+    /// The end of a link whose stream is over for this reason.
+    fn lost(&self, detail: &str) -> End {
+        match self.closing {
+            _ if self.is_idle() => End::Closed,
+            Some((Closing::Idle | Closing::Stopping, _)) => End::Closed,
+            Some((Closing::Unanswered, _)) if self.is_sent() => {
+                let detail = format!("the server does not answer pings; {detail}");
+                End::Failed(LinkFault::Unconfirmed, detail)
+            }
+            Some((Closing::Unanswered, _)) | None => {
+                End::Failed(LinkFault::Lost, detail.to_owned())
+            }
+        }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.in_flight.is_empty() && !self.has_more
+    }
+
+    fn is_sent(&self) -> bool {
+        self.out.is_empty() && self.is_flushed
+    }
+}
+
+/// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child, and an earlier delay stays the only one.
+fn delay(item: &Item, clock: u64, local: &str) -> String {
+    let stanza = &item.stanza;
+    let has_waited = clock.saturating_sub(item.stamp) >= LATE_MILLISECONDS;
+    if !has_waited || stanza.kind == Kind::Iq || stanza.has_child("delay", ns::DELAY) {
+        return String::new();
+    }
+    let stamp = i64::try_from(item.stamp).unwrap_or(i64::MAX);
+    let stamp = jiff::Timestamp::from_millisecond(stamp).unwrap_or_default();
+    let delay = element("delay").ns(ns::DELAY).attr("from", local);
+    delay
+        .attr("stamp", format_args!("{stamp:.3}"))
+        .empty()
+        .into()
+}
+
+const FILL_BYTES: usize = 64 << 10;
+const MAX_ALLOWANCE: usize = 2 << 20;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+const UNANSWERED_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a link that has ended may still read and write.
+const LINGER: Duration = Duration::from_millis(500);
+/// Clients take a delayed message of a room for history, so the time to establish a link does not count as a delay.
+const LATE_MILLISECONDS: u64 = 5000;

@@ -1,0 +1,213 @@
+//! Links in simulated time, against a remote server in memory.
+
+mod cluster;
+mod dialling;
+mod network;
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::time::sleep;
+use xmpp_core::modules::federation::Change;
+use xmpp_core::router::{Command, StanzaPacker};
+
+use self::cluster::{Cluster, LOCAL, REMOTE, tls_for};
+use self::network::Listener;
+use crate::connection::Welcome;
+
+const SM: &str = "<sm xmlns='urn:xmpp:sm:3'/>";
+
+const fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+/// A cluster whose remote server has no SRV records, and offers these features.
+async fn federated(features: &str) -> Cluster {
+    let cluster = Cluster::new().await;
+    let mut world = cluster.network.world();
+    let address = "192.0.2.1:5269".parse().expect("an address");
+    world
+        .listeners
+        .insert(address, Listener::StartTls(tls_for(REMOTE)));
+    world
+        .addresses
+        .insert(format!("{REMOTE}."), vec![address.ip()]);
+    world.features = features.to_owned();
+    drop(world);
+    cluster
+}
+
+/// Checks that nothing was lost or bounced, and that the first copies are in order. Returns the number of duplicates.
+fn duplicates(cluster: &Cluster, sent: usize) -> usize {
+    let (received, mut next) = (cluster.received(), 0);
+    for id in &received {
+        assert!(*id <= next, "{id} overtook {next}");
+        next += usize::from(*id == next);
+    }
+    assert_eq!((next, cluster.bounces()), (sent, Vec::new()));
+    received.len() - sent
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_burst_arrives_once_with_few_requests_and_the_idle_link_closes() {
+    for (features, rejects_sasl) in [(SM, false), ("", false), ("", true)] {
+        let cluster = federated(features).await;
+        cluster.network.world().rejects_sasl = rejects_sasl;
+        assert!(cluster.network.world().lookups.is_empty());
+        cluster.send(0..2000, "hello").await;
+        assert!(cluster.drained().await < seconds(2));
+        assert_eq!(duplicates(&cluster, 2000), 0);
+        assert!(cluster.until(|| cluster.server().is_none()).await > seconds(590));
+        let world = cluster.network.world();
+        assert_eq!((world.dialled.len(), world.closing_tags), (1, 1));
+        assert!(world.requests <= 5, "{}", world.requests);
+        assert_eq!(
+            world.messages[0].child_count(),
+            1,
+            "no stanza-id and no delay"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_lost_if_the_link_is_cut() {
+    for (features, outage) in [(SM, 3), ("", 3), (SM, 300), ("", 300)] {
+        let cluster = federated(features).await;
+        cluster.send(0..1, "hello").await;
+        cluster.drained().await;
+        cluster.network.world().cuts_at = Some(900);
+        let listeners = std::mem::take(&mut cluster.network.world().listeners);
+        cluster.send(1..2000, "hello").await;
+        sleep(seconds(outage)).await;
+        cluster.network.world().listeners = listeners;
+        assert!(cluster.drained().await < seconds(33));
+        assert!(duplicates(&cluster, 2000) < 900);
+        let world = cluster.network.world();
+        assert!(world.dialled.len() < 20, "attempts back off");
+        let last = world.messages.last().expect("received");
+        assert!(outage < 300 || last.children().any(|(name, _)| name == "delay"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_stops_reading_is_replaced() {
+    for features in [SM, ""] {
+        let cluster = federated(features).await;
+        cluster.network.world().stalls_at = Some(10);
+        cluster.send(0..100, "hello").await;
+        assert!(cluster.drained().await < seconds(60));
+        assert_eq!(duplicates(&cluster, 100), 10);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_cannot_answer_pings_gets_no_duplicates() {
+    let cluster = federated("").await;
+    cluster.network.world().way_back = None;
+    cluster.send(0..100, "hello").await;
+    assert!(cluster.drained().await > seconds(30));
+    assert_eq!(duplicates(&cluster, 100), 0);
+    assert!(cluster.network.world().requests > 1, "the ping is repeated");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_route_that_waits_is_tried_as_soon_as_the_remote_server_connects() {
+    let cluster = federated(SM).await;
+    cluster.send(0..1, "hello").await;
+    cluster.drained().await;
+    cluster.network.world().cuts_at = Some(2);
+    let listeners = std::mem::take(&mut cluster.network.world().listeners);
+    cluster.send(1..2, "hello").await;
+    cluster
+        .until(|| cluster.network.world().dialled.len() >= 9)
+        .await;
+    cluster.network.world().listeners = listeners;
+    let (command, raw) = StanzaPacker::default().finish_remote(LOCAL, REMOTE);
+    cluster.links().proposals.push(command, raw);
+    assert!(cluster.drained().await < seconds(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_node_takes_over_from_one_that_is_killed() {
+    let cluster = federated(SM).await;
+    cluster.network.world().stalls_at = Some(1500);
+    cluster.send(0..2000, "hello").await;
+    cluster.until(|| cluster.received().len() == 1500).await;
+    let server = cluster.server().expect("served");
+    cluster.members[server]
+        .is_isolated
+        .store(true, Ordering::Relaxed);
+    cluster.tasks[server].abort();
+    cluster.propose(&Command::NodeDown {
+        node: server as u64 + 1,
+        run: 1,
+    });
+    assert!(cluster.drained().await < seconds(2));
+    assert!(duplicates(&cluster, 2000) <= 1500);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_without_contact_with_the_leader_writes_nothing() {
+    let cluster = federated("").await;
+    cluster.network.world().way_back = None;
+    cluster.send(0..1, "hello").await;
+    cluster
+        .until(|| cluster.network.world().requests == 1)
+        .await;
+    let server = cluster.server().expect("served");
+    cluster.members[server]
+        .is_isolated
+        .store(true, Ordering::Relaxed);
+    sleep(seconds(60)).await;
+    let world = cluster.network.world();
+    assert_eq!((world.requests, world.closing_tags), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_stops_hands_over_without_duplicates() {
+    for features in [SM, ""] {
+        let cluster = federated(features).await;
+        cluster.send(0..1, "hello").await;
+        cluster.drained().await;
+        cluster.send(1..100, "hello").await;
+        sleep(Duration::from_millis(10)).await;
+        assert_eq!(cluster.route(|it| it.queue.len()), 99);
+        let member = &cluster.members[cluster.server().expect("served")];
+        member.welcome.send_replace(Welcome::Shut);
+        member.links.applied.wake_all();
+        cluster.send(100..200, "hello").await;
+        assert!(cluster.drained().await < seconds(3));
+        assert_eq!(duplicates(&cluster, 200), 0);
+        assert_eq!(member.links.applied.streams(), 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn xep_0478_only_a_stanza_above_the_limit_is_bounced() {
+    for features in [SM, ""] {
+        let limit =
+            "<limits xmlns='urn:xmpp:stream-limits:0'><max-bytes>10000</max-bytes></limits>";
+        let cluster = federated(&format!("{features}{limit}")).await;
+        cluster.send(0..1, "hello").await;
+        cluster.send(1..2, &"x".repeat(10_000)).await;
+        cluster.send(2..3, "hello").await;
+        cluster.drained().await;
+        assert_eq!(cluster.received(), [0, 2]);
+        let bounces = cluster.bounces();
+        assert!(
+            bounces.len() == 1 && bounces[0].contains("id='1'"),
+            "{bounces:?}"
+        );
+        assert_eq!(cluster.network.world().dialled.len(), 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn blocking_a_domain_ends_its_link() {
+    let cluster = federated(SM).await;
+    cluster.send(0..1, "hello").await;
+    cluster.drained().await;
+    let member = &cluster.members[cluster.server().expect("served")];
+    cluster.change(Change::Block(REMOTE.to_owned(), true)).await;
+    assert!(cluster.until(|| member.links.applied.streams() == 0).await < seconds(1));
+}
