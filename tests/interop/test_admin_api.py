@@ -137,8 +137,10 @@ async def test_the_openapi_file_is_valid_and_describes_real_requests_and_answers
             ("show_user", {"name": "bob"}, 200),
             ("show_room", {"name": "hall"}, 200),
             ("may_restart", {"name": "xmpp1"}, 200),
+            ("change_federation", {"addresses": {"b.test": {"address": "127.0.0.1:5269"}, "c.test": None}}, 200),
+            ("try_federation", {"remote": "b.test"}, 200),
             *((name, {}, 200) for name in ("status", "survivors", "reload", "find_rooms", "list_users", "list_rooms", "list_domains")),
-            *((f"show_{name}", {}, 200) for name in ("limits", "contacts", "jitsi", "chat", "storage")),
+            *((f"show_{name}", {}, 200) for name in ("limits", "contacts", "jitsi", "chat", "storage", "federation")),
             ("show_user", {"name": "nobody"}, 404),
             ("find_users", {"limit": 1001}, 400),
         ):

@@ -348,6 +348,31 @@ tests:
               summary: The stores of the XMPP cluster xmpp are falling behind, and messages will soon be rejected.
               runbook_url: how-to/monitoring.md#xmppjournalfills
 
+  # One failing link among many is normal. Later, all links fail.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x40}
+      - {series: 'xmpp_federation_closed_ports{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 0x20 1x20}
+      - {series: 'xmpp_federation_failing_links{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x20 9x20}
+      - {series: 'xmpp_federation_connected_links{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 8x20 0x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: XmppFederationPortClosed}
+      - {eval_time: 25m, alertname: XmppFederationLinksFail}
+      - eval_time: 35m
+        alertname: XmppFederationPortClosed
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
+            exp_annotations:
+              summary: The XMPP node a cannot open a port for remote servers.
+              runbook_url: how-to/monitoring.md#xmppfederationportclosed
+      - eval_time: 35m
+        alertname: XmppFederationLinksFail
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: At least half of the active federation links of the XMPP cluster xmpp are failing, and stanzas are queued.
+              runbook_url: how-to/monitoring.md#xmppfederationlinksfail
+
   # The operator's pods are gone, and their metrics with them.
   - interval: 1m
     input_series:

@@ -93,6 +93,14 @@ def set_up_jitsi(demo: Path) -> bool:
     return json.loads(done.stdout)["applied"]
 
 
+def enable_federation(demo: Path) -> None:
+    """With an empty allow list, so that the cluster contacts nobody."""
+    node = json.loads((demo / "demo.json").read_text())["nodes"][0]
+    command = [Path(os.environ["XMPP_BIN"]) / "xmpp", "--socket", node["socket"], "federation", "enable", "--mode", "list"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 @pytest.fixture(scope="module")
 def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], list[dict]]]:
     """Asks a Prometheus that scrapes a demo cluster; the answer is the list of series."""
@@ -105,6 +113,7 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], li
     try:
         nodes = wait_for(lambda: re.findall(r'"metrics": "(.+)"', (folder / "demo/demo.json").read_text()), started[0])
         wait_for(lambda: set_up_jitsi(folder / "demo"), started[0])
+        enable_federation(folder / "demo")
         member = {"namespace": "calls", "xmpp_cluster": "xmpp"}
         jobs = [
             {"job_name": "members", "static_configs": [{"targets": nodes, "labels": member}]},

@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 49] = [
+const DOCUMENTS: [&str; 50] = [
     "README.md",
     "docs/getting-started/demo.md",
     "docs/getting-started/one-node.md",
@@ -57,6 +57,7 @@ const DOCUMENTS: [&str; 49] = [
     "docs/how-to/pep.md",
     "docs/how-to/domains.md",
     "docs/how-to/files.md",
+    "docs/how-to/federation.md",
     "docs/how-to/monitoring.md",
     "docs/reference/limits.md",
     "docs/reference/conditions.md",

@@ -42,6 +42,7 @@ use crate::connection::{StreamContext, Welcome};
 use crate::federation::Federation;
 use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
+use crate::node::status::federation::PrivateIssuers;
 use crate::node::status::{Capacities, Since};
 use crate::observability::events::Event;
 use crate::observability::metrics::Metrics;
@@ -82,6 +83,7 @@ pub struct Node {
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
     pub(crate) since: Since,
+    private_issuers: PrivateIssuers,
     /// The configuration file as it was at the start, parsed when it is first needed.
     file_keys: OnceLock<Option<overridden::FileKeys>>,
     pub(crate) capacities: Capacities,
@@ -213,6 +215,7 @@ impl Node {
             started: Instant::now(),
             draining: watch::Sender::new(false),
             since: Since::default(),
+            private_issuers: PrivateIssuers::default(),
             file_keys: OnceLock::new(),
             capacities: Capacities::default(),
             admission,

@@ -39,6 +39,7 @@ pub(crate) fn about(name: &str) -> About {
             ("/users", "Users"),
             ("/rooms", "Rooms"),
             ("/domains", "Domains"),
+            ("/federation", "Federation"),
             ("/storage", "Storage"),
             ("/abuse", "Abuse"),
             ("/backups", "Backups"),
@@ -126,6 +127,7 @@ async fn page(
     Extension(site): Extension<Site>,
     Extension(visitor): Extension<Visitor>,
 ) -> Response {
+    pages.node.check_issuers().await;
     let status = pages.node.status_without_digest();
     let jitsi = pages.node.jitsi_details();
     let main = status::main(

@@ -136,6 +136,21 @@ groups:
         annotations:
           summary: The directory of {{ $labels.domain }} is failing in the XMPP cluster {{ $labels.xmpp_cluster }}, so its users may not be able to log in.
           runbook_url: how-to/monitoring.md#xmppdirectoryfails
+      - alert: XmppFederationPortClosed
+        expr: xmpp_federation_closed_ports > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP node {{ $labels.instance }} cannot open a port for remote servers.
+          runbook_url: how-to/monitoring.md#xmppfederationportclosed
+      # On the public network, some remote server is always down.
+      - alert: XmppFederationLinksFail
+        expr: max by (namespace, xmpp_cluster) (xmpp_federation_failing_links >= xmpp_federation_connected_links and xmpp_ready == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: At least half of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} are failing, and stanzas are queued.
+          runbook_url: how-to/monitoring.md#xmppfederationlinksfail
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m

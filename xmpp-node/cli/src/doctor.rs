@@ -13,6 +13,7 @@ use xmpp_doctor::kubernetes::on_kubernetes;
 use xmpp_doctor::observe::{Files, Role, Scope, observe, roots_of};
 use xmpp_doctor::report::Report;
 use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::call;
 use xmpp_node_api::config::{Config, domain_fault, served_domain_fault};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::Endpoint;
@@ -56,6 +57,9 @@ pub(super) struct DoctorCommand {
     /// Server that the bridge connects to. Can be repeated [default: DNS discovery].
     #[arg(long, value_name = "HOST[:PORT]", requires = "bridge", value_parser = server)]
     server: Vec<HostPort>,
+    /// Test federation between --domain and this remote domain, in both directions. Requires access to a node.
+    #[arg(long, value_name = "REMOTE")]
+    federation: Option<String>,
 }
 
 impl DoctorCommand {
@@ -92,6 +96,10 @@ impl DoctorCommand {
             members: self.member,
             dns: self.dns,
             servers: self.server,
+            federation: self.federation.map(|remote| call::TryFederation {
+                remote,
+                local: self.domain.clone(),
+            }),
             identity: target.identity()?,
             ..Scope::default()
         };

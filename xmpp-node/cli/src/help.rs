@@ -77,7 +77,7 @@ const GROUPS: [(&str, &str); 7] = [
     ("Getting started", "init invite join demo"),
     (
         "Users and services",
-        "user room domain chat callbridge jitsi web",
+        "user room domain chat federation callbridge jitsi web",
     ),
     ("Cluster and storage", "cluster acme store erasure abuse"),
     ("Backup and migration", "backup restore rescue data import"),
@@ -127,6 +127,12 @@ xmpp domain example.test --name xmpp1   # Start configuring a new node manually
 xmpp chat show
 xmpp chat enable --upload-url https://chat.example.test:5443
 xmpp chat set --file-bytes 50MiB
+xmpp federation enable --abuse-address mailto:abuse@example.test
+xmpp federation enable --mode list --allow partner.test
+xmpp federation set --open-rooms conference.example.test
+xmpp federation test partner.test
+xmpp federation links
+xmpp federation block --file blocklist.txt
 xmpp callbridge list
 xmpp callbridge show cb1 --reveal
 xmpp callbridge add cb1
@@ -165,6 +171,7 @@ xmpp import callbridge-list.txt --file cluster.yaml
 xmpp status -o json
 xmpp doctor
 xmpp doctor --domain example.test --trust ca.pem
+xmpp doctor --federation partner.test
 xmpp support-bundle --file support.tar.gz
 xmpp listen eth0
 xmpp certs xmpp.key xmpp.crt bundle.pem

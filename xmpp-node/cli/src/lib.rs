@@ -32,6 +32,7 @@ mod doctor;
 mod domain;
 mod enable;
 mod erasure;
+mod federation;
 mod fixes;
 mod guess;
 mod help;
@@ -81,6 +82,7 @@ use self::data::DataCommand;
 use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
 use self::erasure::ErasureCommand;
+use self::federation::FederationCommand;
 pub(crate) use self::home::give;
 use self::host::init::InitCommand;
 use self::host::invite::InviteCommand;
@@ -164,6 +166,9 @@ enum Command {
     /// Manage message history, OMEMO, avatars, file uploads and push.
     #[command(subcommand)]
     Chat(ChatCommand),
+    /// Connect to other XMPP servers, and block their domains.
+    #[command(subcommand)]
+    Federation(FederationCommand),
     /// Show the message and file store, or move it to another database.
     #[command(subcommand)]
     Store(StoreCommand),
@@ -336,6 +341,10 @@ impl Cli {
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
+            Command::Federation(command) => command
+                .execute(&target.client()?, output)
+                .await
+                .map_err(abuse::needs_upgrade),
             Command::Erasure(command) => command.execute(&target.client()?, output).await,
             Command::Abuse(command) => command
                 .execute(&target.client()?, output)

@@ -273,6 +273,16 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
         }
         Err(why) => bundle.lacks("bridges.json", why),
     }
+    if status.federation.is_some() {
+        match in_time(client.request(call::ShowFederation {})).await {
+            Ok(state) => bundle.add("federation.json", "show_federation", &state),
+            Err(why) => bundle.lacks("federation.json", why),
+        }
+        match in_time(client.request(call::ListFederationLinks { remote: None })).await {
+            Ok(links) => bundle.add("federation-links.json", "list_federation_links", &links),
+            Err(why) => bundle.lacks("federation-links.json", why),
+        }
+    }
     Some(status)
 }
 

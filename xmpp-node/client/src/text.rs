@@ -3,6 +3,7 @@
 mod acme;
 mod capacity;
 mod duration;
+mod federation;
 mod store;
 
 use std::fmt::Write;
@@ -17,6 +18,7 @@ use xmpp_node_api::status::{
 
 pub use self::capacity::capacity_text;
 pub use self::duration::{age, milliseconds};
+pub use self::federation::links_text;
 pub use self::store::store_text;
 
 /// What is lost if a cluster goes on with one member alone.
@@ -147,7 +149,7 @@ pub fn node_status(status: &NodeStatus) -> String {
             row("Other version", format!("{version} on {}", peer.name));
         }
     }
-    for (label, value) in store::rows(status) {
+    for (label, value) in store::rows(status).chain(federation::rows(status)) {
         row(label, value);
     }
     if let Some(jitsi) = &status.jitsi {

@@ -7,6 +7,7 @@ mod cluster;
 mod complete;
 mod directories;
 mod dns;
+mod federation;
 mod nodes;
 mod ports;
 mod trial;
@@ -25,6 +26,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(certificates::findings(facts));
     found.extend(authorities::findings(facts));
     found.extend(directories::findings(facts));
+    found.extend(federation::findings(facts));
     found.extend(nodes::findings(facts));
     found.extend(cluster::findings(facts));
     found.extend(clocks::findings(facts));

@@ -113,6 +113,13 @@ codes! {
     JicofoMissing = "jicofo_missing", "Jitsi Meet is configured, but jicofo is not connected.";
     VideobridgeMissing = "videobridge_missing", "Jitsi Meet is configured, but no videobridge is connected.";
     VideobridgeUnseen = "videobridge_unseen", "A videobridge announces itself in a room that jicofo has not joined.";
+    FederationPortClosed = "federation_port_closed", "A node cannot open a port for remote servers.";
+    FederationNameMissing = "federation_name_missing", "No certificate is valid for a domain, room service or bridge that federates.";
+    FederationPrivateCa = "federation_private_ca", "The certificate of a name that federates is not from a CA that the system trusts.";
+    FederationLinkFailing = "federation_link_failing", "The link to a remote server fails, and stanzas are queued for it.";
+    FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
+    AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
+    SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";

@@ -6,9 +6,9 @@
 use std::net::{IpAddr, SocketAddr};
 
 use xmpp_core::error::StreamCondition;
-use xmpp_node_api::admin::DirectoryReport;
+use xmpp_node_api::admin::{DirectoryReport, FederationTrial};
 use xmpp_node_api::config::Fault;
-use xmpp_node_api::status::{NodeStatus, RelayStatus};
+use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
 
 pub use crate::certificate::Certificate;
@@ -38,6 +38,24 @@ pub struct Facts {
     pub configuration: Option<(String, Vec<Fault>)>,
     /// The result of the trial handshake of a bridge, if there was one.
     pub trial: Option<Trial>,
+    /// How remote servers find the cluster.
+    pub federation: Federation,
+}
+
+/// The labels of the SRV records for remote servers.
+pub const SERVER_LABELS: [&str; 2] = ["_xmpp-server", "_xmpps-server"];
+
+/// The facts about federation that a status lacks.
+#[derive(Clone, Debug, Default)]
+pub struct Federation {
+    /// The SRV records of the names that federate.
+    pub services: Vec<Lookup>,
+    /// Those names, and the targets of the records.
+    pub hosts: Vec<Host>,
+    /// The ports in the records that are unreachable, with the reason.
+    pub closed: Vec<(SocketAddr, String)>,
+    /// The result of the trial of a remote domain, or why it could not run.
+    pub trial: Option<Result<FederationTrial, String>>,
 }
 
 impl Facts {
@@ -84,6 +102,12 @@ impl Facts {
             && self.srv.is_none()
             && members.peek().is_some()
             && members.all(|it| it.bridges.is_empty())
+    }
+
+    /// The names that federate, according to the first node that reports any.
+    pub fn federated_names(&self) -> impl Iterator<Item = &FederatedName> {
+        let first = self.statuses().find_map(|it| it.federation.as_ref());
+        first.into_iter().flat_map(|it| &it.names)
     }
 
     /// The facts about a port.

@@ -71,6 +71,10 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         ),
         "port_unreachable" => format!("check the NetworkPolicies of the namespace; for external access, also check spec.expose of \
          XmppCluster {name}"),
+        "federation_name_missing" | "federation_private_ca" => format!(
+            "configure a certificate for {subject} from a CA that the remote servers trust, in spec.tls or spec.domains of XmppCluster {name}"
+        ),
+        "federation_port_closed" => format!("check that no other container of the pod {subject} uses the ports 5269 and 5270"),
         "jitsi_port_missing" => format!("set spec.jitsi of XmppCluster {name}"),
         _ => crate::manifest::advice(&finding.fix, name),
     };

@@ -8,6 +8,7 @@ pub mod certificate;
 pub mod checks;
 pub mod code;
 pub mod facts;
+pub mod federation;
 pub mod finding;
 pub mod kubernetes;
 pub mod manifest;

@@ -93,6 +93,10 @@ const FIELDS: &[(&[&str], &str)] = &[
         &["xmpp chat enable", "xmpp chat set", "xmpp chat disable"],
         "spec.chat",
     ),
+    (
+        &["xmpp federation enable", "xmpp federation set"],
+        "spec.federation",
+    ),
     (&["xmpp store move"], "spec.chat.postgresql"),
     (&["xmpp room serve"], "spec.rooms"),
     (&["xmpp room service add"], "spec.roomServices"),

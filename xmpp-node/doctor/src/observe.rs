@@ -7,6 +7,7 @@
 
 mod directories;
 mod dns;
+mod federation;
 mod files;
 mod places;
 mod ports;
@@ -23,6 +24,7 @@ use futures::stream;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::call;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
@@ -73,6 +75,8 @@ pub struct Scope {
     pub role: Option<Role>,
     /// Its servers; by default found by DNS.
     pub servers: Vec<HostPort>,
+    /// The trial of a remote domain.
+    pub federation: Option<call::TryFederation>,
 }
 
 /// Collects all facts. Calls `progress` for each stage.
@@ -115,6 +119,11 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
     }
     ask_others(&scope, &mut facts).await;
     facts.directories = directories::try_all(&scope, &facts).await;
+    facts.federation = federation::records(&scope, &facts).await;
+    if let Some(request) = scope.federation.clone() {
+        progress("testing federation");
+        facts.federation.trial = Some(federation::trial(&scope, &facts, request).await);
+    }
     if let Some(domain) = facts.domain.clone() {
         progress("checking ports");
         facts.ports = try_ports(&facts, &domain, roots).await;

@@ -39,6 +39,8 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(acme::findings(status, now));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
+    let federation = status.federation.iter();
+    found.extend(federation.flat_map(|it| crate::federation::findings(&status.name, it, now)));
     found.extend(jitsi::findings(status));
     found.extend(overridden::findings(status));
     found.extend(disk::findings(status));

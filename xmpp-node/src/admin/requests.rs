@@ -17,6 +17,7 @@ mod domains;
 mod erasure;
 mod erasure_size;
 mod export;
+mod federation;
 pub(crate) mod forwarding;
 mod import;
 mod invitation;
@@ -161,6 +162,15 @@ impl Node {
             DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,
             ListCreatedRooms { creator } => self.created_rooms(&creator)?,
             DestroyCreatedRooms { creator } => self.destroy_created_rooms(&creator).await?,
+            ShowFederation {} => self.show_federation().await,
+            ChangeFederation(change) => self.change_federation(*change).await?,
+            BlockDomains { domains } => self.block_domains(&domains, true).await?,
+            UnblockDomains { domains } => self.block_domains(&domains, false).await?,
+            ListBlockedDomains {} => self.blocked_domains(),
+            ListFederationLinks { remote } => self.list_federation_links(remote.as_deref())?,
+            TryFederation { remote, local } => self.try_federation(&remote, local).await?,
+            ListSpamReports {} => self.list_spam_reports(),
+            DismissSpamReports { ids } => self.dismiss_spam_reports(ids).await?,
             SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
             ShowUpload {} => self.upload_state(),
             ShowChat {} => self.chat(),

@@ -3,6 +3,7 @@
 //! Length: one function for each part of the status.
 
 mod capacity;
+pub(crate) mod federation;
 mod health;
 mod last_backup;
 pub(crate) mod services;
@@ -114,6 +115,7 @@ impl Node {
     pub(crate) async fn status_in_background(&self) -> NodeStatus {
         /// Up to this number of users and sessions, a digest costs less than a clone and a thread.
         const SMALL: usize = 500;
+        self.check_issuers().await;
         let mut large = None;
         let mut status = self.status_with(|router| {
             if router.user_count() + router.sessions().len() <= SMALL {
@@ -298,7 +300,7 @@ impl Node {
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),
             acme: self.acme_status(),
-            federation: None,
+            federation: self.federation_status().map(Box::new),
         }
     }
 

@@ -9,6 +9,7 @@
 mod acme;
 mod capacity;
 mod directory;
+mod federation;
 mod health;
 mod jitsi;
 mod labels;
@@ -33,6 +34,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
 use self::directory::DirectoryMetrics;
+use self::federation::FederationMetrics;
 use self::health::HealthMetrics;
 use self::jitsi::JitsiMetrics;
 use self::web::WebMetrics;
@@ -108,6 +110,7 @@ pub struct Metrics {
     health: HealthMetrics,
     capacities: capacity::CapacityMetrics,
     jitsi: JitsiMetrics,
+    federation: FederationMetrics,
     acme: acme::AcmeMetrics,
     directories: DirectoryMetrics,
     pub(crate) upload: upload::UploadMetrics,
@@ -204,6 +207,7 @@ impl Metrics {
             health: HealthMetrics::default(),
             capacities: capacity::CapacityMetrics::default(),
             jitsi: JitsiMetrics::default(),
+            federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
             directories: DirectoryMetrics::default(),
             upload: upload::UploadMetrics::default(),
@@ -246,6 +250,7 @@ impl Metrics {
         self.store.observe(status);
         self.capacities.observe(&status.capacities);
         self.jitsi.observe(status.jitsi.as_ref());
+        self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());
         self.directories.observe(&status.domains);
         self.observe_sessions(status);

@@ -7,6 +7,7 @@
 mod abuse;
 mod backups;
 mod domains;
+mod federation;
 mod form;
 mod managed;
 mod parts;
@@ -41,6 +42,7 @@ pub(super) fn router(control: Arc<dyn Control>) -> Router {
         users::routes(),
         rooms::routes(),
         domains::routes(),
+        federation::routes(),
         storage::routes(),
         abuse::routes(),
         backups::routes(),

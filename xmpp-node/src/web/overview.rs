@@ -45,7 +45,7 @@ pub(super) fn last_backup(status: &NodeStatus, own: Option<Timestamp>) -> Option
         .max()
 }
 
-/// Conferences and bridges have a tile only in a cluster that is configured for them.
+/// Conferences, bridges and federation have a tile only in a cluster that is configured for them.
 pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Markup {
     let (rooms, occupants) = status
         .web_apps
@@ -75,6 +75,9 @@ pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Ma
             }
             @if !status.bridges.is_empty() {
                 (tile("Bridges", "#bridges", &format!("{connected} of {}", status.bridges.len()), html! { "connected" }))
+            }
+            @if let Some(federation) = &status.federation {
+                (tile("Federation links", "/federation", &grouped(federation.connected_links), html! { "connected, " (grouped(federation.failing_links)) " failing" }))
             }
             (tile("Storage", "/storage", stored.as_deref().unwrap_or("No message store"), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
             (tile("Last backup", "/backups", backup_age.as_deref().unwrap_or("None"), backup.map(when).unwrap_or_default()))

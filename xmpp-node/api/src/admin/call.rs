@@ -590,6 +590,56 @@ declare::requests! {
     } -> Vec<String>,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("creator", creator)], object: [creator],
         change: [];
+    /// Shows the federation settings, and the ports and certificates of each member.
+    "show_federation" ShowFederation {} -> Box<FederationState>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Changes federation settings atomically. Members open or close their ports shortly afterwards. Requires level 6.
+    "change_federation" ChangeFederation(body: Box<FederationChange>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [],
+        change: [audit::list(body.domains.iter().map(|(name, it)| format!("{name}={}", it.mode.name())))];
+    /// Blocks remote domains and their subdomains. Requires level 6.
+    "block_domains" BlockDomains {
+        /// The domains, 1 to 200.
+        domains: Vec<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [count("domains", domains.len(), 1..=MAX_BLOCKED_PER_REQUEST)],
+        object: [audit::list(domains)], change: [];
+    /// Removes domains from the list of blocked domains. Also succeeds for a domain that is not listed.
+    "unblock_domains" UnblockDomains {
+        /// The domains, 1 to 200.
+        domains: Vec<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [count("domains", domains.len(), 1..=MAX_BLOCKED_PER_REQUEST)],
+        object: [audit::list(domains)], change: [];
+    /// Lists the blocked domains.
+    "list_blocked_domains" ListBlockedDomains {} -> BlockedDomains,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Lists the links to remote servers.
+    "list_federation_links" ListFederationLinks {
+        /// If set, only the links to this remote domain are listed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        remote: Option<String>,
+    } -> FederationLinks,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Tests federation with a remote domain in both directions, from this node. Takes up to 45 seconds.
+    "try_federation" TryFederation {
+        /// The remote domain.
+        remote: String,
+        /// The local domain, room service or bridge; by default the first domain that may reach `remote`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        local: Option<String>,
+    } -> FederationTrial,
+        role: Admin, writes: false, runs: CaughtUp, check: [local.as_ref().and_then(|it| domains::name("local", it).err())],
+        object: [remote], change: [];
+    /// Lists the users' reports of spam and abuse.
+    "list_spam_reports" ListSpamReports {} -> Vec<SpamReport>,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Deletes spam reports. Also succeeds for a report that does not exist.
+    "dismiss_spam_reports" DismissSpamReports {
+        /// The IDs of the reports, at most 1000.
+        ids: Vec<u64>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [count("ids", ids.len(), 0..=1000)], object: [], change: [];
     /// Imports users and rooms from another server.
     "import" Import(body: Box<transfer::Import>) -> Box<Imported>,
         role: Admin, writes: true, runs: CaughtUp, check: [],

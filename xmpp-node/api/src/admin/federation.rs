@@ -36,7 +36,7 @@ pub struct Federation {
 pub struct FederationPolicy {
     /// The mode.
     pub mode: FederationMode,
-    /// The remote domains of the mode `list`. Other modes keep the list, but ignore it.
+    /// The remote domains of the mode `list`, with their subdomains. In any mode, they have no daily storage quota.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
     /// Whether the mode `list` also allows push notifications through any app server.

@@ -214,6 +214,22 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::ListCreatedRooms { creator: name() },
         Request::DestroyCreatedRooms { creator: name() },
+        Request::ShowFederation {},
+        Request::ChangeFederation(Box::default()),
+        Request::BlockDomains {
+            domains: vec![name()],
+        },
+        Request::UnblockDomains {
+            domains: vec![name()],
+        },
+        Request::ListBlockedDomains {},
+        Request::ListFederationLinks { remote: None },
+        Request::TryFederation {
+            remote: name(),
+            local: None,
+        },
+        Request::ListSpamReports {},
+        Request::DismissSpamReports { ids: vec![1] },
         Request::Import(Box::default()),
         Request::MergeImport(Box::default()),
         Request::ListImported {

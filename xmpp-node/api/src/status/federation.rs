@@ -1,5 +1,6 @@
 //! The status of federation on one node.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use schemars::JsonSchema;
@@ -23,12 +24,24 @@ pub struct FederationStatus {
     pub refusals: Vec<super::ClientRefusal>,
     /// The number of links.
     pub links: u64,
+    /// The number of links with an established connection.
+    pub connected_links: u64,
     /// The number of links whose last attempt failed and that have queued stanzas.
     pub failing_links: u64,
     /// The stanzas that are queued for all remote servers.
     pub queue: QueueStatus,
     /// Up to ten of the failing links, longest queue first.
     pub failing: Vec<FederationLink>,
+    /// The number of stanzas that remote servers have confirmed.
+    pub sent: u64,
+    /// The number of stanzas accepted from remote servers.
+    pub received: u64,
+    /// The number of queued stanzas that were returned to their senders or dropped.
+    pub returned: u64,
+    /// The number of stanzas from remote servers that the policy has discarded.
+    pub refused: u64,
+    /// The number of failed connections, by cause.
+    pub failures: BTreeMap<String, u64>,
     /// The number of spam reports that have not been dismissed.
     pub spam_reports: u64,
     /// Whether the cluster publishes an abuse address (XEP-0157).

@@ -1,4 +1,4 @@
-//! The DNS records that lead clients, bridges and browsers to all members, as lines of a zone file.
+//! The DNS records that lead clients, bridges, browsers and remote servers to all members, as lines of a zone file.
 //!
 //! A node knows all of its own ports, but only one of each other member. So it takes the others to differ from its own by as much
 //! as that one, as they do with `--port-offset`.
@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::Serialize;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::call;
+use xmpp_node_api::admin::{FederationState, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -17,7 +17,7 @@ use crate::{Answer, Failure, Output};
 
 /// The records of a cluster.
 #[derive(Debug, Serialize)]
-pub(super) struct Records {
+pub(crate) struct Records {
     /// The lines. One that begins with `;` is a comment on what cannot be known here.
     records: Vec<String>,
 }
@@ -81,15 +81,54 @@ impl Records {
         let own = serves.client.unwrap_or(serves.component).port();
         let members = members(&status, own);
         let domains = [&[served.domain], &served.further[..]].concat();
-        Ok(Self::new(&served, &members).with_acme(status.acme.as_ref(), &domains, &members))
+        let mut all =
+            Self::new(&served, &members).with_acme(status.acme.as_ref(), &domains, &members);
+        if status.federation.is_some() {
+            let state = client.request(call::ShowFederation {}).await?;
+            all.add_servers(&serves.domain, &members, &state);
+        }
+        Ok(all)
+    }
+
+    /// Only the records that remote servers need.
+    pub(crate) fn of_federation(status: &NodeStatus, state: &FederationState) -> Self {
+        let served = Served {
+            domain: status.serves.as_ref().map_or("", |it| &it.domain),
+            further: Vec::new(),
+            services: Vec::new(),
+            browsers: None,
+        };
+        let members = members(status, 0);
+        let mut all = Self::new(&served, &members);
+        all.add_servers(served.domain, &members, state);
+        all
+    }
+
+    /// Adds the SRV records for remote servers. Each member has reported its own ports for them.
+    fn add_servers(&mut self, domain: &str, members: &[Member<'_>], state: &FederationState) {
+        let mut lines = Vec::new();
+        for member in members {
+            let reported = state.members.iter().find(|it| it.name == member.name);
+            let Some(status) = reported.and_then(|it| it.status.as_ref()) else {
+                self.records.push(format!("; the records of {} for remote servers are missing, because it has not reported its ports", member.name));
+                continue;
+            };
+            for port in &status.ports {
+                let data = format!("10 50 {} {}.", port.address.port(), member.target(domain));
+                let owners = status
+                    .names
+                    .iter()
+                    .map(|it| format!("{}._tcp.{}", port.service(), it.name));
+                lines.extend(owners.map(|owner| line(domain, &owner, "SRV", &data)));
+            }
+        }
+        lines.sort();
+        self.records.extend(lines);
     }
 
     fn new(served: &Served<'_>, members: &[Member<'_>]) -> Self {
         let domain = served.domain;
-        let line = |name: &str, kind: &str, data: &str| {
-            let width = domain.len() + "_xmpp-component._tcp..".len();
-            format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
-        };
+        let line = |name: &str, kind: &str, data: &str| line(domain, name, kind, data);
         let address = |name: &str, member: &Member<'_>| match member.host.parse() {
             Ok(IpAddr::V4(_)) => Some(line(name, "A", member.host)),
             Ok(IpAddr::V6(_)) => Some(line(name, "AAAA", member.host)),
@@ -132,7 +171,7 @@ impl Records {
     }
 
     /// The records after a sentence about them.
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!("Publish these DNS records:\n{}", self.lines())
     }
 
@@ -150,6 +189,12 @@ impl Member<'_> {
         let suffix = format!(".{domain}");
         format!("{}{suffix}", self.name.trim_end_matches(&suffix))
     }
+}
+
+/// A record, aligned with those of `domain`.
+fn line(domain: &str, name: &str, kind: &str, data: &str) -> String {
+    let width = domain.len() + "_xmpp-component._tcp..".len();
+    format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
 }
 
 /// All members by their names. `own` is the port of this node that corresponds to `served_port` of the others.

@@ -151,7 +151,9 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
 /// Whether a found name is a misspelling of the service's record.
 fn is_misspelling(facts: &Facts, found: &str, service: Service) -> bool {
     let is_right = |service: &Service| facts.owner(*service) == found;
-    if Service::PUBLIC.iter().any(is_right) {
+    let is_for_servers =
+        found.starts_with("_xmpp-server.") && facts.federated_names().next().is_some();
+    if Service::PUBLIC.iter().any(is_right) || is_for_servers {
         return false;
     }
     let plain = |text: &str| text.replace(['_', '-'], "");

@@ -11,7 +11,7 @@ use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
 use tokio::time::timeout;
 use xmpp_node_client::dns::resolver;
 
-use crate::facts::{Found, Host, Lookup, Resolver, Service, Srv};
+use crate::facts::{Found, Host, Lookup, Resolver, SERVER_LABELS, Service, Srv};
 
 /// The longest wait for one answer.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -80,6 +80,35 @@ pub(super) async fn ask(
         services,
         hosts,
     }
+}
+
+/// The SRV records for remote servers of these names, and the addresses of the names and of the targets.
+pub(super) async fn of_servers(
+    server: Option<SocketAddr>,
+    names: &[&str],
+) -> (Vec<Lookup>, Vec<Host>) {
+    // `ask` reports the error.
+    let Ok(resolver) = resolver(server, ATTEMPT) else {
+        return (Vec::new(), Vec::new());
+    };
+    let owners = names
+        .iter()
+        .flat_map(|name| SERVER_LABELS.map(|label| format!("{label}._tcp.{name}")));
+    let services = join_all(owners.map(|owner| srv(&resolver, owner))).await;
+    let mut targets: BTreeSet<&str> = names.iter().copied().collect();
+    for lookup in &services {
+        if let Found::Some(records) = &lookup.found {
+            targets.extend(
+                records
+                    .iter()
+                    .map(|it| &*it.target)
+                    .filter(|it| !it.is_empty()),
+            );
+        }
+    }
+    let targets = targets.into_iter().take(2 * MAX_RECORDS);
+    let hosts = join_all(targets.map(|target| host(&resolver, target))).await;
+    (services, hosts)
 }
 
 /// Common misspellings of the owner name.

@@ -99,7 +99,7 @@ impl Node {
     }
 }
 
-/// Answers a node's peers: these requests, those for its health, of BOSH and about invitations itself, and all others by consensus.
+/// Answers a node's peers: these requests, those about its health, BOSH, federation and invitations itself, and all others by consensus.
 pub(crate) struct Answers {
     pub(crate) node: Arc<Node>,
     pub(crate) bosh: Arc<Bosh>,
@@ -136,6 +136,10 @@ impl Service for Answers {
             return Box::pin(std::future::ready(
                 self.node.exchange_skips(&body).unwrap_or_default(),
             ));
+        }
+        if kind == super::federation::STATUS {
+            let node = Arc::clone(&self.node);
+            return Box::pin(async move { node.federation_for_peer().await });
         }
         if kind == REVOKE {
             return Box::pin(std::future::ready(self.node.revoke().to_string().into()));

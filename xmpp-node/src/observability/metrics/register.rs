@@ -116,6 +116,7 @@ impl Metrics {
         self.web.register(r);
         self.health.register(r);
         r.register_collector(Box::new(self.jitsi.clone()));
+        r.register_collector(Box::new(self.federation.clone()));
         r.register_collector(Box::new(self.acme.clone()));
         r.register_collector(Box::new(self.directories.clone()));
         r.register_collector(Box::new(self.upload.clone()));

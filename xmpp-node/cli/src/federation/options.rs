@@ -1,0 +1,312 @@
+//! The options of `xmpp federation enable` and `set`, and the change that they make.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::{
+    Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress, Request,
+};
+use xmpp_node_api::config::Network;
+
+use super::blocklist;
+use crate::{Failure, prompt, typed_name};
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Local domains [default: the first domain].
+    #[arg(value_name = "DOMAIN", value_parser = typed_name)]
+    domains: Vec<String>,
+    /// With whom the domains federate [default: the current mode; otherwise list if there is an allow list, or open].
+    #[arg(long, value_enum)]
+    mode: Option<Mode>,
+    /// Add remote domains and their subdomains to the allow list.
+    #[arg(long, value_name = "REMOTE", value_delimiter = ',', value_parser = blocklist::domain)]
+    allow: Vec<String>,
+    /// Remove remote domains from the allow list.
+    #[arg(long, value_name = "REMOTE", value_delimiter = ',', value_parser = blocklist::domain)]
+    disallow: Vec<String>,
+    /// With an allow list, also allow push notifications through any app server.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    push: Option<bool>,
+    /// Reject messages from remote users who are not contacts of the recipient.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    reject_strangers: Option<bool>,
+    /// Let remote users enter the rooms of a room service, such as conference.example.test.
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
+    open_rooms: Vec<String>,
+    /// Close a room service to remote users, and remove them from its rooms.
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
+    close_rooms: Vec<String>,
+    /// Let a bridge federate.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = typed_name)]
+    bridge: Vec<String>,
+    /// Stop a bridge from federating.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = typed_name)]
+    no_bridge: Vec<String>,
+    /// PEM file with CAs to trust for remote servers, in addition to the system CAs. Replaces the previous file.
+    #[arg(long, value_name = "FILE")]
+    ca_file: Option<PathBuf>,
+    /// Trust only the system CAs.
+    #[arg(long, conflicts_with = "ca_file")]
+    no_ca: bool,
+    /// Allow connections to remote servers in a private network, such as 10.0.0.0/8.
+    #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
+    allow_network: Vec<Network>,
+    /// Remove a network from the allowed networks.
+    #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
+    disallow_network: Vec<Network>,
+    /// Connect to a remote domain at this address with STARTTLS, instead of using DNS [default port: 5269].
+    #[arg(long, value_name = "REMOTE=HOST[:PORT]", value_parser = |it: &str| address(it, false))]
+    address: Vec<(String, RemoteAddress)>,
+    /// Connect to a remote domain at this address with direct TLS, instead of using DNS [default port: 5270].
+    #[arg(long, value_name = "REMOTE=HOST[:PORT]", value_parser = |it: &str| address(it, true))]
+    direct_address: Vec<(String, RemoteAddress)>,
+    /// Use DNS for a remote domain again.
+    #[arg(long, value_name = "REMOTE", value_parser = remote)]
+    no_address: Vec<String>,
+    /// Publish a contact for abuse reports, such as mailto:abuse@example.test.
+    #[arg(long, value_name = "URI")]
+    abuse_address: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Mode {
+    /// Only push notifications through remote app servers.
+    Push,
+    /// Only the domains of the allow list.
+    List,
+    /// All domains that are not blocked.
+    Open,
+}
+
+impl Options {
+    /// The change of the settings `before`. It names only what the options name, so it cannot revert a concurrent change of anything else.
+    pub(super) fn change(
+        &self,
+        before: &Federation,
+        first: &str,
+        enables: bool,
+    ) -> Result<FederationChange, Failure> {
+        let sets_policy = enables
+            || self.mode.is_some()
+            || !(self.allow.is_empty() && self.disallow.is_empty())
+            || self.push.or(self.reject_strangers).is_some();
+        let default = [first.to_owned()];
+        let names = if self.domains.is_empty() {
+            &default[..]
+        } else {
+            &self.domains
+        };
+        let mut domains = BTreeMap::new();
+        for name in names.iter().filter(|_| sets_policy) {
+            let old = before.domains.get(name).cloned().unwrap_or_default();
+            if old.mode == FederationMode::Off && !enables {
+                return Err(Failure::refused(
+                    format!("federation is disabled for {name}"),
+                    "run `xmpp federation enable` with the same options",
+                ));
+            }
+            domains.insert(name.clone(), self.policy(name, old)?);
+        }
+        let ca = match &self.ca_file {
+            Some(file) => Some(ca(file)?),
+            None => self.no_ca.then(String::new),
+        };
+        let fixed = self.address.iter().chain(&self.direct_address);
+        let fixed = fixed.map(|(name, at)| (name.clone(), Some(at.clone())));
+        Ok(FederationChange {
+            domains,
+            room_services: toggled(&self.open_rooms, &self.close_rooms),
+            bridges: toggled(&self.bridge, &self.no_bridge),
+            ca,
+            allowed_networks: toggled(&self.allow_network, &self.disallow_network),
+            addresses: fixed
+                .chain(self.no_address.iter().map(|it| (it.clone(), None)))
+                .collect(),
+        })
+    }
+
+    fn policy(
+        &self,
+        name: &str,
+        mut policy: FederationPolicy,
+    ) -> Result<FederationPolicy, Failure> {
+        let had_list = !policy.allow.is_empty();
+        if let Some(unknown) = self.disallow.iter().find(|it| !policy.allow.contains(*it)) {
+            return Err(Failure::refused(
+                format!("--disallow: {unknown} is not in the allow list of {name}"),
+                format!(
+                    "check the list with `xmpp federation show`, or run `xmpp federation block {unknown}`"
+                ),
+            ));
+        }
+        policy.allow.extend(self.allow.iter().cloned());
+        policy.allow.retain(|it| !self.disallow.contains(it));
+        policy.push = self.push.unwrap_or(policy.push);
+        policy.reject_strangers = self.reject_strangers.unwrap_or(policy.reject_strangers);
+        policy.mode = match (self.mode, policy.mode) {
+            (Some(Mode::Push), _) => FederationMode::Push,
+            (Some(Mode::List), _) => FederationMode::List,
+            (Some(Mode::Open), _) => FederationMode::Open,
+            (None, FederationMode::Off) if had_list || !self.allow.is_empty() => {
+                FederationMode::List
+            }
+            (None, FederationMode::Off) => FederationMode::Open,
+            (None, mode) => mode,
+        };
+        // In the mode open, the list only lifts a quota. Nobody must believe that it restricts anything.
+        let lists = !(self.allow.is_empty() && self.disallow.is_empty())
+            && !matches!(self.mode, Some(Mode::Open));
+        if (lists || self.push == Some(true)) && policy.mode != FederationMode::List {
+            return Err(Failure::Misuse {
+                message: format!("--allow, --disallow and --push do not change who can be reached in the mode {}", policy.mode.name()),
+                fix: "add `--mode list`; for push notifications only, use `--mode push`; to exempt a domain from the daily quota, use `--mode open --allow`".to_owned(),
+            });
+        }
+        Ok(policy)
+    }
+
+    /// The request for `--abuse-address`. An email address may lack its scheme.
+    pub(super) fn contacts(&self) -> Option<Request> {
+        let uris =
+            self.abuse_address
+                .iter()
+                .map(|it| match it.contains('@') && !it.contains(':') {
+                    true => format!("mailto:{it}"),
+                    false => it.clone(),
+                });
+        let addresses = [("abuse".to_owned(), uris.collect())].into();
+        (!self.abuse_address.is_empty()).then_some(Request::SetContacts { addresses })
+    }
+}
+
+/// The change that disables `domains`, or all domains if none is named.
+pub(super) fn disabled(before: &Federation, domains: &[String]) -> FederationChange {
+    let all = before.domains.keys().filter(|_| domains.is_empty());
+    let off = |name: &String| {
+        let old = before.domains.get(name).cloned().unwrap_or_default();
+        (
+            name.clone(),
+            FederationPolicy {
+                mode: FederationMode::Off,
+                ..old
+            },
+        )
+    };
+    FederationChange {
+        domains: all.chain(domains).map(off).collect(),
+        ..FederationChange::default()
+    }
+}
+
+fn toggled<T: ToString>(on: &[T], off: &[T]) -> BTreeMap<String, bool> {
+    let on = on.iter().map(|it| (it.to_string(), true));
+    on.chain(off.iter().map(|it| (it.to_string(), false)))
+        .collect()
+}
+
+fn ca(file: &std::path::Path) -> Result<String, Failure> {
+    let text = prompt::read_text(file)?;
+    match xmpp_files::pem::has_key(&text) {
+        true => Err(Failure::Usage(format!(
+            "{}: contains a private key; pass a file with only CA certificates",
+            prompt::name_of(file)
+        ))),
+        false => Ok(text.as_str().to_owned()),
+    }
+}
+
+fn remote(text: &str) -> Result<String, String> {
+    match text.trim_start().starts_with(['*', '.']) {
+        true => Err("must be a domain without a wildcard".to_owned()),
+        false => blocklist::domain(text),
+    }
+}
+
+fn address(text: &str, direct_tls: bool) -> Result<(String, RemoteAddress), String> {
+    let (name, at) = text.split_once('=').ok_or("must be REMOTE=HOST[:PORT]")?;
+    let port = if direct_tls { 5270 } else { 5269 };
+    let address = HostPort::parse_or_port(at, port).map_err(|error| error.to_string())?;
+    Ok((
+        remote(name)?,
+        RemoteAddress {
+            address,
+            direct_tls,
+        },
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use serde_json::{Value, from_value, json, to_value};
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        options: Options,
+    }
+
+    /// The change for a line that begins with `enable` or `set`, if `a.test` has this policy.
+    fn change(line: &str, policy: Value) -> Result<Value, Failure> {
+        let before: Federation =
+            from_value(json!({"domains": {"a.test": policy}})).expect("settings");
+        let options = Line::try_parse_from(line.split(' ')).expect(line).options;
+        let change = options.change(&before, "a.test", line.starts_with("enable"))?;
+        Ok(to_value(change).expect("plain data"))
+    }
+
+    #[test]
+    fn options_change_only_what_they_name() {
+        let listed = json!({"mode": "list", "allow": ["b.test"], "reject_strangers": true});
+        for (line, before, expected) in [
+            ("enable", json!({}), json!({"mode": "open"})),
+            ("enable", json!({"mode": "push"}), json!({"mode": "push"})),
+            (
+                "enable --allow B.test",
+                json!({}),
+                json!({"mode": "list", "allow": ["b.test"]}),
+            ),
+            (
+                "enable",
+                json!({"allow": ["b.test"], "reject_strangers": true}),
+                listed.clone(),
+            ),
+            (
+                "set --allow c.test --disallow b.test --reject-strangers=false",
+                listed.clone(),
+                json!({"mode": "list", "allow": ["c.test"]}),
+            ),
+        ] {
+            assert_eq!(
+                change(line, before).expect(line),
+                json!({"domains": {"a.test": expected}}),
+                "{line}"
+            );
+        }
+        assert_eq!(
+            change(
+                "set --close-rooms r.a.test --direct-address b.test=192.0.2.1",
+                listed
+            )
+            .expect("valid"),
+            json!({"room_services": {"r.a.test": false}, "addresses": {"b.test": {"address": "192.0.2.1:5270", "direct_tls": true}}})
+        );
+    }
+
+    #[test]
+    fn an_option_without_effect_is_rejected() {
+        for (line, mode) in [
+            ("set --mode open", "off"),
+            ("set --allow b.test", "open"),
+            ("set --disallow b.test", "list"),
+            ("enable --push", "off"),
+        ] {
+            assert!(change(line, json!({ "mode": mode })).is_err(), "{line}");
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! Findings about federation that need no I/O: from a node's status, and from the trial of a remote domain.
+
+use xmpp_node_api::admin::{FederationMode, FederationTrial, TrialStep};
+use xmpp_node_api::status::{FederatedName, FederationLink, FederationStatus};
+use xmpp_node_api::time::Timestamp;
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+
+/// A link that has failed for less than this is only a notice, because remote servers restart.
+const STUCK_MS: u64 = 60_000;
+
+/// The findings in the federation status of `node`.
+#[must_use]
+pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Finding> {
+    let mut found: Vec<Finding> = ports(node, status).into_iter().collect();
+    let names = status.names.iter();
+    found.extend(names.filter_map(|it| certificate(node, it, status)));
+    found.extend(status.failing.iter().map(|it| link(it, now)));
+    let mut names = status.names.iter();
+    if let Some(open) = names.find(|it| it.mode == FederationMode::Open)
+        && !status.has_abuse_address
+    {
+        let domain = &open.domain;
+        let what =
+            "no abuse address is published, so other servers may block this one without notice";
+        let finding = Finding::new(
+            Code::AbuseAddressMissing,
+            Severity::Warning,
+            "federation",
+            what,
+        )
+        .seen(format!("{domain} federates with all servers"))
+        .mended_by(format!(
+            "xmpp cluster contacts --set abuse=mailto:abuse@{domain}"
+        ));
+        found.push(finding);
+    }
+    if status.spam_reports > 0 {
+        let what = "users have reported spam or abuse";
+        let finding = Finding::new(Code::SpamReported, Severity::Notice, "federation", what)
+            .seen(format!("reports: {}", status.spam_reports))
+            .mended_by("review the reports with `xmpp federation reports`");
+        found.push(finding);
+    }
+    found
+}
+
+fn ports(node: &str, status: &FederationStatus) -> Option<Finding> {
+    let all = status.ports.iter();
+    let closed = all.filter_map(|it| Some(format!("{}: {}", it.address, it.error.as_ref()?)));
+    let closed: Vec<String> = closed.collect();
+    (!closed.is_empty()).then(|| {
+        let what = format!("{node} cannot open a port for remote servers");
+        Finding::new(Code::FederationPortClosed, Severity::Fault, format!("node {node}"), what)
+            .all_seen(closed)
+            .mended_by(
+                "stop the program that uses the port, and the node opens it within seconds; to use other \
+                 ports, set federation.listen and federation.direct_listen in node.toml and restart the node",
+            )
+    })
+}
+
+fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Option<Finding> {
+    let FederatedName { name, domain, .. } = of;
+    let related = status.names.iter().filter(|it| it.domain == *domain);
+    let names = related.map(|it| &*it.name).collect::<Vec<_>>().join(", ");
+    let install = format!(
+        "get a certificate for {names} from a public CA with `xmpp acme enable`, or install one with `xmpp domain set \
+         {domain} --certificate-file <file> --key-file <file>`"
+    );
+    let object = format!("domain {name}");
+    if of.lacks_certificate {
+        let what = format!("no certificate is valid for {name}, so remote servers reject it");
+        let finding = Finding::new(Code::FederationNameMissing, Severity::Fault, object, what);
+        return Some(
+            finding
+                .seen(format!("checked on {node}"))
+                .mended_by(install),
+        );
+    }
+    of.private_ca.then(|| {
+        let what = format!("the certificate of {name} is not from a public CA, so only servers that trust its CA accept it");
+        let (severity, fix) = match of.mode {
+            FederationMode::List => (
+                Severity::Notice,
+                format!("give the CA certificate to the administrators of the listed domains; otherwise, {install}"),
+            ),
+            _ => (Severity::Warning, install),
+        };
+        Finding::new(Code::FederationPrivateCa, severity, object, what)
+            .seen(format!("the system CAs of {node} do not trust it"))
+            .mended_by(fix)
+    })
+}
+
+fn link(link: &FederationLink, now: Timestamp) -> Finding {
+    let FederationLink { local, remote, .. } = link;
+    let since = link.failing_since;
+    let severity =
+        match since.is_some_and(|it| now.unix_ms().saturating_sub(it.unix_ms()) < STUCK_MS) {
+            true => Severity::Notice,
+            false => Severity::Warning,
+        };
+    let what = format!("stanzas from {local} to {remote} are queued, because the link fails");
+    let object = format!("link {local} to {remote}");
+    let finding = Finding::new(Code::FederationLinkFailing, severity, object, what)
+        .seen(format!(
+            "queued stanzas: {}, failed attempts: {}",
+            link.queue.stanzas, link.failures
+        ))
+        .all_seen(link.last_error.clone())
+        .mended_by(format!(
+            "to find the cause, run `xmpp federation test {remote} --from {local}`"
+        ));
+    Finding { since, ..finding }
+}
+
+/// The result of a trial: a fault that names the failed step, or a notice that all steps succeeded.
+#[must_use]
+pub fn trial(trial: &FederationTrial) -> Finding {
+    let FederationTrial {
+        node,
+        local,
+        remote,
+        steps,
+    } = trial;
+    let object = format!("link {local} to {remote}");
+    let seen = steps.iter().map(|it| {
+        let result = if it.ok { "ok" } else { "FAILED" };
+        format!(
+            "{}: {result}: {}",
+            it.step.name(),
+            it.detail.replace('\n', " ")
+        )
+    });
+    let Some(failed) = steps.iter().find(|it| !it.ok) else {
+        let what = format!(
+            "federation between {local} and {remote} works in both directions, tested from {node}"
+        );
+        return Finding::new(Code::FederationTrial, Severity::Notice, object, what).all_seen(seen);
+    };
+    let what = match failed.step {
+        TrialStep::Incoming => {
+            format!("{local} reaches {remote}, but {remote} does not reach {local}")
+        }
+        step => format!(
+            "{local} does not reach {remote} from {node}: the step {} failed",
+            step.name()
+        ),
+    };
+    Finding::new(Code::FederationTrial, Severity::Fault, object, what)
+        .all_seen(seen)
+        .mended_by(fix(failed.step, trial))
+}
+
+fn fix(step: TrialStep, trial: &FederationTrial) -> String {
+    let FederationTrial {
+        node,
+        local,
+        remote,
+        ..
+    } = trial;
+    match step {
+        TrialStep::Policy => format!(
+            "if {remote} is blocked, run `xmpp federation unblock` with the blocked domain; if the mode excludes it, run \
+             `xmpp federation enable {local}` with `--mode open`, or with `--mode list --allow {remote}`"
+        ),
+        TrialStep::Dns => format!(
+            "check the spelling of {remote} and the DNS servers of {node}; if {remote} has no DNS records, run `xmpp \
+             federation set --address {remote}=<host>:<port>`"
+        ),
+        TrialStep::Address => format!(
+            "if {remote} is in your own network, run `xmpp federation set --allow-network <network>`"
+        ),
+        TrialStep::Connect => format!(
+            "allow outgoing TCP connections from {node} to that address; if the connection is refused, tell the \
+             administrator of {remote}"
+        ),
+        TrialStep::Tls => format!(
+            "ask the administrator of {remote} to check that the port serves {remote} to other servers, with TLS 1.2 or later"
+        ),
+        TrialStep::Certificate => format!(
+            "ask the administrator of {remote} to install a valid certificate for that name; if {remote} uses a private CA, \
+             run `xmpp federation set --ca-file <file>`"
+        ),
+        TrialStep::Authentication => format!(
+            "check that the certificate of {local} is from a CA that {remote} trusts, and that the DNS records of {local} \
+             exist (`xmpp doctor` checks both); otherwise, ask the administrator of {remote} whether {local} is blocked there"
+        ),
+        TrialStep::Incoming => format!(
+            "publish the records from `xmpp cluster dns`, and allow incoming TCP connections to their ports on all members; \
+             check that {remote} trusts the certificate of {local}; `xmpp doctor` checks the records and the certificate"
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::TrialResult;
+    use xmpp_node_api::status::{FederationPort, LinkState, QueueStatus};
+    use xmpp_node_api::testing::NOW;
+
+    use super::*;
+
+    fn found(mode: FederationMode, change: impl FnOnce(&mut FederationStatus)) -> Vec<Finding> {
+        let name = |name: &str| FederatedName {
+            name: name.to_owned(),
+            domain: "a.test".to_owned(),
+            mode,
+            ..FederatedName::default()
+        };
+        let mut status = FederationStatus {
+            names: vec![name("a.test"), name("rooms.a.test")],
+            has_abuse_address: true,
+            ..FederationStatus::default()
+        };
+        change(&mut status);
+        findings("xmpp1", &status, NOW)
+    }
+
+    fn kinds(found: &[Finding]) -> Vec<(&str, Severity)> {
+        found.iter().map(|it| (&*it.code, it.severity)).collect()
+    }
+
+    #[test]
+    fn a_closed_port_and_a_missing_name_are_faults() {
+        assert_eq!(found(FederationMode::Open, |_| ()), []);
+        let found = found(FederationMode::Open, |status| {
+            status.names[1].lacks_certificate = true;
+            status.ports.push(FederationPort {
+                address: ([192, 0, 2, 1], 5269).into(),
+                direct_tls: false,
+                error: Some("in use".to_owned()),
+            });
+        });
+        let codes = ["federation_port_closed", "federation_name_missing"];
+        assert_eq!(kinds(&found), codes.map(|it| (it, Severity::Fault)));
+        assert_eq!(found[0].evidence, ["192.0.2.1:5269: in use"]);
+        assert!(found[1].fix.contains("for a.test, rooms.a.test from"));
+    }
+
+    #[test]
+    fn an_allow_list_needs_neither_a_public_ca_nor_an_abuse_address() {
+        let private = |status: &mut FederationStatus| {
+            (status.names[0].private_ca, status.has_abuse_address) = (true, false);
+        };
+        let codes = ["federation_private_ca", "abuse_address_missing"];
+        assert_eq!(
+            kinds(&found(FederationMode::Open, private)),
+            codes.map(|it| (it, Severity::Warning))
+        );
+        assert_eq!(
+            kinds(&found(FederationMode::List, private)),
+            [(codes[0], Severity::Notice)]
+        );
+    }
+
+    #[test]
+    fn a_failing_link_becomes_a_warning_after_a_minute() {
+        for (ms, severity) in [(59_000, Severity::Notice), (60_000, Severity::Warning)] {
+            let found = found(FederationMode::Open, |status| {
+                status.failing.push(FederationLink {
+                    local: "a.test".to_owned(),
+                    remote: "b.test".to_owned(),
+                    state: LinkState::Waiting,
+                    node: None,
+                    queue: QueueStatus::default(),
+                    failures: 3,
+                    last_error: Some("refused".to_owned()),
+                    failing_since: Some(Timestamp::from_unix_ms(NOW.unix_ms() - ms)),
+                    next_attempt: None,
+                });
+            });
+            assert_eq!(kinds(&found), [("federation_link_failing", severity)]);
+        }
+    }
+
+    #[test]
+    fn a_trial_names_the_failed_step_and_remote_text_forges_no_line() {
+        let of = |step, ok| {
+            trial(&FederationTrial {
+                node: "xmpp1".to_owned(),
+                local: "a.test".to_owned(),
+                remote: "b.test".to_owned(),
+                steps: vec![TrialResult {
+                    step,
+                    ok,
+                    detail: "no\ndns: ok".to_owned(),
+                }],
+            })
+        };
+        assert_eq!(of(TrialStep::Incoming, true).severity, Severity::Notice);
+        assert!(
+            of(TrialStep::Incoming, false)
+                .what
+                .ends_with("b.test does not reach a.test")
+        );
+        let failed = of(TrialStep::Certificate, false);
+        assert_eq!(failed.evidence, ["certificate: FAILED: no dns: ok"]);
+        assert!(failed.severity == Severity::Fault && failed.fix.contains("--ca-file"));
+    }
+}

@@ -1,0 +1,226 @@
+//! Requests about federation: its state on all members, blocked domains, links, the trial of a link, and spam reports.
+
+mod settings;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use tokio::time::timeout;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::federation::{self, Access, Change};
+use xmpp_core::modules::spam_reports;
+use xmpp_core::router::{Level, Router};
+use xmpp_node_api::admin::{
+    AdminError, BlockedDomains, ErrorCode, FederationLinks, FederationMember, FederationState,
+    FederationTrial, SpamReport, TrialResult, TrialStep,
+};
+use xmpp_node_api::status::FederationStatus;
+use xmpp_node_api::time::Timestamp;
+
+use crate::node::Node;
+use crate::node::status::federation::{mode, printable};
+
+/// Kind of the request between nodes: empty, and answered with the JSON of an optional [`FederationStatus`].
+pub(super) const STATUS: u8 = 49;
+/// How long a member may take to answer it.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_LINKS: usize = 1000;
+
+impl Node {
+    pub(super) async fn show_federation(&self) -> FederationState {
+        let members = self.consensus.members().into_iter();
+        let members = members.map(async |(id, member)| {
+            let answer = self.federation_of(id).await;
+            FederationMember {
+                name: member.name,
+                error: answer
+                    .as_ref()
+                    .err()
+                    .map(|it| format!("did not respond: {it}")),
+                status: answer.ok().flatten(),
+            }
+        });
+        let mut members = join_all(members).await;
+        members.sort_by(|one, other| one.name.cmp(&other.name));
+        let router = self.streams.applied.router();
+        let stored = federation::settings(&router);
+        FederationState {
+            settings: settings::shown(stored),
+            blocked_domains: stored.blocked.len() as u64,
+            members,
+        }
+    }
+
+    async fn federation_of(&self, id: u64) -> Result<Option<FederationStatus>, String> {
+        // Below this level nothing federates, and a member may not know the request.
+        if self.streams.applied.router().level() < Level::V0_4 {
+            return Ok(None);
+        }
+        if id == self.consensus.local.id {
+            self.check_issuers().await;
+            return Ok(self.federation_status());
+        }
+        let link = self.peers.link(id).ok_or("there is no connection")?;
+        let within = self.streams.contact.patience(STATUS_TIMEOUT);
+        let answer = link.request(STATUS, vec![Bytes::new()], within).await;
+        serde_json::from_slice(&answer.map_err(|it| it.to_string())?).map_err(|it| it.to_string())
+    }
+
+    /// Answers [`STATUS`], after applying the change that the caller has just made.
+    pub(super) async fn federation_for_peer(&self) -> Bytes {
+        let contact = &self.streams.contact;
+        let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+        self.check_issuers().await;
+        serde_json::to_vec(&self.federation_status())
+            .unwrap_or_default()
+            .into()
+    }
+
+    pub(super) async fn block_domains(
+        &self,
+        domains: &[String],
+        blocks: bool,
+    ) -> Result<(), AdminError> {
+        let mut changes = Vec::new();
+        for typed in domains {
+            let domain = remote_domain("domains", typed)?;
+            let router = self.streams.applied.router();
+            if blocks && router.is_domain_taken(&domain) {
+                let text = format!("domains: {domain} is a local domain");
+                return Err(
+                    AdminError::new(ErrorCode::Invalid, text).with_fix("remove it from the list")
+                );
+            }
+            if federation::settings(&router).blocked.contains(&domain) != blocks {
+                changes.push(Change::Block(domain, blocks));
+            }
+        }
+        self.commit_federation(changes).await
+    }
+
+    pub(super) fn blocked_domains(&self) -> BlockedDomains {
+        let router = self.streams.applied.router();
+        let domains = federation::settings(&router)
+            .blocked
+            .iter()
+            .cloned()
+            .collect();
+        BlockedDomains { domains }
+    }
+
+    pub(super) fn list_federation_links(
+        &self,
+        remote: Option<&str>,
+    ) -> Result<FederationLinks, AdminError> {
+        let remote = remote.map(|it| remote_domain("remote", it)).transpose()?;
+        let (links, total) = self.federation_links(MAX_LINKS, |session, _| {
+            remote
+                .as_deref()
+                .is_none_or(|it| session.name.as_str() == it)
+        });
+        Ok(FederationLinks { links, total })
+    }
+
+    pub(super) async fn try_federation(
+        &self,
+        remote: &str,
+        local: Option<String>,
+    ) -> Result<FederationTrial, AdminError> {
+        let remote = remote_domain("remote", remote)?;
+        let (local, first) = {
+            let router = self.streams.applied.router();
+            if router.is_domain_taken(&remote) {
+                let text = format!("remote: {remote} is a local domain");
+                return Err(AdminError::new(ErrorCode::Invalid, text)
+                    .with_fix("name the domain of another server"));
+            }
+            let local = local.unwrap_or_else(|| {
+                let mut all = [&self.settings.domain]
+                    .into_iter()
+                    .chain(federation::settings(&router).domains.keys());
+                let open =
+                    all.find(|it| federation::access(&router, it, &remote) != Access::Closed);
+                open.unwrap_or(&self.settings.domain).clone()
+            });
+            let first = policy_step(&router, &local, &remote);
+            (local, first)
+        };
+        let mut steps = vec![first];
+        if steps.iter().all(|it| it.ok) {
+            let tried = self.outgoing.trial(&local, &remote).await.into_iter();
+            steps.extend(tried.map(|it| TrialResult {
+                detail: printable(&it.detail),
+                ..it
+            }));
+        }
+        let node = self.settings.name.clone();
+        Ok(FederationTrial {
+            node,
+            local,
+            remote,
+            steps,
+        })
+    }
+
+    pub(super) fn list_spam_reports(&self) -> Vec<SpamReport> {
+        let router = self.streams.applied.router();
+        let all = spam_reports::reports(&router).map(|(id, it)| SpamReport {
+            id,
+            time: Timestamp::from_unix_ms(it.time),
+            reporter: it.reporter.to_string(),
+            reported: it.reported.to_string(),
+            reason: it.reason.as_str().to_owned(),
+            text: it.text.clone(),
+            message_ids: it.stanza_ids.clone(),
+        });
+        all.collect()
+    }
+
+    pub(super) async fn dismiss_spam_reports(&self, ids: Vec<u64>) -> Result<(), AdminError> {
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let command = spam_reports::Command::Dismiss(ids).into();
+        let done = self.configure_at_level(&command, Level::V0_4).await;
+        done.map_err(|error| self.level_failure(error, Level::V0_4))
+    }
+}
+
+fn policy_step(router: &Router, local: &str, remote: &str) -> TrialResult {
+    let ok = federation::access(router, local, remote) != Access::Closed;
+    let detail = match federation::policy(router, local).map(|it| mode(it.mode).name()) {
+        None => format!("federation is disabled for {local}"),
+        Some(_) if federation::is_blocked(router, remote) => {
+            format!("{remote} or a parent domain is blocked")
+        }
+        Some(_) if !ok => format!("{remote} is not in the allow list of {local}"),
+        Some(_) if federation::access(router, local, remote) == Access::Push => {
+            format!("{local} may use {remote} only for push notifications")
+        }
+        Some(mode) => format!("{local} has the mode {mode}"),
+    };
+    TrialResult {
+        step: TrialStep::Policy,
+        ok,
+        detail,
+    }
+}
+
+/// A remote domain in the form that stanzas have.
+fn remote_domain(field: &str, typed: &str) -> Result<String, AdminError> {
+    let jid = Jid::parse(typed.trim()).ok();
+    match jid.filter(|it| it.local().is_none() && it.is_bare()) {
+        Some(jid) => Ok(jid.domain().to_owned()),
+        None => {
+            let typed: String = typed.chars().take(255).collect();
+            let error = AdminError::new(
+                ErrorCode::Invalid,
+                format!("{field}: {typed:?} is not a domain"),
+            );
+            Err(error.with_fix(
+                "specify a domain such as example.test, without a user, a port or a wildcard",
+            ))
+        }
+    }
+}

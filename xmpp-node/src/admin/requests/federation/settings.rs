@@ -1,0 +1,281 @@
+//! The request `change_federation`. It becomes one command, which has only what differs from the stored settings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rustls::RootCertStore;
+use xmpp_core::modules::federation::{
+    self, Address, Change, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
+};
+use xmpp_core::modules::jitsi;
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::{
+    AdminError, ErrorCode, Federation, FederationChange, FederationMode, FederationPolicy,
+    RemoteAddress,
+};
+use xmpp_node_api::config::Network;
+use xmpp_node_client::nearest::instead;
+
+use super::remote_domain;
+use crate::admin::requests::jitsi::Names;
+use crate::node::Node;
+use crate::node::status::federation::mode;
+use crate::replication::consensus::ConsensusError;
+
+impl Node {
+    pub(in crate::admin::requests) async fn change_federation(
+        &self,
+        wanted: FederationChange,
+    ) -> Result<(), AdminError> {
+        let changes = {
+            let router = self.streams.applied.router();
+            let first = &self.settings.domain;
+            let mut changes = Vec::new();
+            for (domain, policy) in &wanted.domains {
+                changes.extend(of_domain(&router, first, domain, policy)?);
+            }
+            changes.extend(of_services(&router, &wanted.room_services)?);
+            changes.extend(of_bridges(&router, first, &wanted.bridges)?);
+            changes.extend(of_connections(federation::settings(&router), wanted)?);
+            changes
+        };
+        self.commit_federation(changes).await
+    }
+
+    /// Without changes, it succeeds at any level.
+    pub(super) async fn commit_federation(&self, changes: Vec<Change>) -> Result<(), AdminError> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let command = federation::Command(changes).into();
+        let done = self.configure_at_level(&command, Level::V0_4).await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+                ErrorCode::Conflict,
+                format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, and to {MAX_NETWORKS} networks"),
+            )
+            .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
+            ConsensusError::Refused(ConfigureError::Unknown) => AdminError::new(
+                ErrorCode::UnknownDomain,
+                "a domain, room service or bridge in the request no longer exists, or cannot federate",
+            )
+            .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
+            error => self.level_failure(error, Level::V0_4),
+        })
+    }
+}
+
+/// The settings as the admin API has them.
+pub(super) fn shown(settings: &Settings) -> Federation {
+    let policy = |it: &Policy| FederationPolicy {
+        mode: mode(it.mode),
+        allow: it.allowed.clone(),
+        push: it.push,
+        reject_strangers: it.refuses_strangers,
+    };
+    let addresses = settings.addresses.iter().filter_map(|(remote, it)| {
+        let address = HostPort::new(&it.host, it.port).ok()?;
+        Some((
+            remote.clone(),
+            RemoteAddress {
+                address,
+                direct_tls: it.direct_tls,
+            },
+        ))
+    });
+    Federation {
+        domains: settings
+            .domains
+            .iter()
+            .map(|(name, it)| (name.clone(), policy(it)))
+            .collect(),
+        room_services: settings.services.clone(),
+        bridges: settings.bridges.clone(),
+        ca: settings.authorities.clone(),
+        allowed_networks: settings.networks.iter().cloned().collect(),
+        addresses: addresses.collect(),
+    }
+}
+
+fn of_domain(
+    router: &Router,
+    first: &str,
+    domain: &str,
+    wanted: &FederationPolicy,
+) -> Result<Vec<Change>, AdminError> {
+    let stored = federation::settings(router).domains.get(domain);
+    let known = || router.domains().keys().map(String::as_str).chain([first]);
+    if stored.is_none() && !known().any(|it| it == domain) {
+        let error = AdminError::new(
+            ErrorCode::UnknownDomain,
+            format!("domains: there is no local domain {domain}"),
+        );
+        let fix = instead(domain, known(), "xmpp domain list");
+        return Err(error.with_fix(format!("{fix}; remote domains belong in the allow list")));
+    }
+    let new = match wanted.mode {
+        FederationMode::Off => Mode::Off,
+        FederationMode::Push => Mode::Push,
+        FederationMode::List => Mode::List,
+        FederationMode::Open => Mode::Open,
+    };
+    if new != Mode::Off {
+        reject_jitsi(router, "domains", domain)?;
+    }
+    let field = format!("domains.{domain}.allow");
+    let allowed = wanted.allow.iter().map(|it| remote_domain(&field, it));
+    let allowed: BTreeSet<String> = allowed.collect::<Result<_, _>>()?;
+    let (old, name) = (stored.cloned().unwrap_or_default(), || domain.to_owned());
+    let differing = old.allowed.symmetric_difference(&allowed);
+    let mut changes: Vec<Change> = differing
+        .map(|it| Change::Allow(name(), it.clone(), allowed.contains(it)))
+        .collect();
+    changes.extend((old.push != wanted.push).then(|| Change::Push(name(), wanted.push)));
+    let rejects = wanted.reject_strangers;
+    changes.extend(
+        (old.refuses_strangers != rejects).then(|| Change::RefuseStrangers(name(), rejects)),
+    );
+    changes.extend((old.mode != new).then(|| Change::Mode(name(), new)));
+    Ok(changes)
+}
+
+fn of_services(
+    router: &Router,
+    wanted: &BTreeMap<String, bool>,
+) -> Result<Vec<Change>, AdminError> {
+    let known = || router.room_services().map(|it| it.domain.as_str());
+    let mut changes = Vec::new();
+    for (service, &opens) in wanted {
+        let is_open = federation::settings(router).services.contains(service);
+        if !is_open && !known().any(|it| it == service) {
+            let error = AdminError::new(
+                ErrorCode::UnknownDomain,
+                format!("room_services: there is no room service {service}"),
+            );
+            return Err(error.with_fix(instead(service, known(), "xmpp room service list")));
+        }
+        if opens {
+            reject_jitsi(router, "room_services", service)?;
+        }
+        changes.extend((is_open != opens).then(|| Change::Service(service.clone(), opens)));
+    }
+    Ok(changes)
+}
+
+fn of_bridges(
+    router: &Router,
+    first: &str,
+    wanted: &BTreeMap<String, bool>,
+) -> Result<Vec<Change>, AdminError> {
+    let old = &federation::settings(router).bridges;
+    let mut named = Vec::new();
+    for (name, &federates) in wanted {
+        let domain = if name.contains('.') {
+            name.clone()
+        } else {
+            format!("{name}.{first}")
+        };
+        if !old.contains(&domain) && router.bridge(&domain).is_none() {
+            let error = AdminError::new(
+                ErrorCode::UnknownBridge,
+                format!("bridges: there is no bridge {name}"),
+            );
+            let known = router.bridges().map(|(it, _)| it);
+            return Err(error.with_fix(instead(&domain, known, "xmpp callbridge list")));
+        }
+        named.push((domain, federates));
+    }
+    let new = toggled(old, named);
+    Ok(old
+        .symmetric_difference(&new)
+        .map(|it| Change::Bridge(it.clone(), new.contains(it)))
+        .collect())
+}
+
+/// The changes of CAs, networks and fixed addresses.
+fn of_connections(old: &Settings, wanted: FederationChange) -> Result<Vec<Change>, AdminError> {
+    let mut changes = Vec::new();
+    if let Some(ca) = wanted.ca.filter(|it| *it != old.authorities) {
+        check_ca(&ca).map_err(|fault| {
+            AdminError::new(ErrorCode::Invalid, format!("ca: {fault}"))
+                .with_fix("specify only CA certificates, in PEM format")
+        })?;
+        changes.push(Change::Authorities(ca));
+    }
+    let mut named = Vec::new();
+    for (network, allows) in wanted.allowed_networks {
+        let network = network.parse::<Network>();
+        let network = network.map_err(|fault| {
+            AdminError::new(ErrorCode::Invalid, format!("allowed_networks: {fault}"))
+        })?;
+        named.push((network.to_string(), allows));
+    }
+    let before = old.networks.iter().cloned().collect();
+    let networks = toggled(&before, named);
+    changes.extend((networks != before).then(|| Change::Networks(networks.into_iter().collect())));
+    let mut addresses: BTreeMap<String, Option<Address>> = BTreeMap::new();
+    for (remote, at) in wanted.addresses {
+        let slot = addresses
+            .entry(remote_domain("addresses", &remote)?)
+            .or_default();
+        if let Some(RemoteAddress {
+            address,
+            direct_tls,
+        }) = at
+        {
+            *slot = Some(Address {
+                host: address.host().to_owned(),
+                port: address.port(),
+                direct_tls,
+            });
+        }
+    }
+    let differing = addresses
+        .into_iter()
+        .filter(|(remote, at)| old.addresses.get(remote) != at.as_ref());
+    changes.extend(differing.map(|(remote, at)| Change::Address(remote, at)));
+    Ok(changes)
+}
+
+/// An entry that is both added and removed, under two spellings, is added.
+fn toggled(old: &BTreeSet<String>, named: Vec<(String, bool)>) -> BTreeSet<String> {
+    let kept = old
+        .iter()
+        .filter(|it| named.iter().all(|(name, _)| name != *it));
+    let mut new: BTreeSet<String> = kept.cloned().collect();
+    new.extend(
+        named
+            .into_iter()
+            .filter_map(|(name, is_on)| is_on.then_some(name)),
+    );
+    new
+}
+
+fn check_ca(pem: &str) -> Result<(), String> {
+    if pem.is_empty() {
+        return Ok(());
+    }
+    // Every reader of the settings could see it.
+    if xmpp_files::pem::has_key(pem) {
+        return Err("contains a private key".to_owned());
+    }
+    let certificates =
+        xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| it.to_string())?;
+    let mut roots = RootCertStore::empty();
+    certificates
+        .into_iter()
+        .try_for_each(|it| roots.add(it))
+        .map_err(|it| it.to_string())
+}
+
+fn reject_jitsi(router: &Router, field: &str, domain: &str) -> Result<(), AdminError> {
+    let names = jitsi::site(router).map(Names::of);
+    if names.is_some_and(|it| it.users.iter().chain(&it.rooms).any(|it| it == domain)) {
+        let error = AdminError::new(
+            ErrorCode::Conflict,
+            format!("{field}: {domain} belongs to Jitsi Meet, which cannot federate"),
+        );
+        return Err(error.with_fix("name a domain or room service for chat"));
+    }
+    Ok(())
+}

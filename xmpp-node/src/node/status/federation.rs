@@ -1,0 +1,202 @@
+//! The status of federation: this node's ports and certificates, and the links of the cluster.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
+use xmpp_core::modules::federation::{self, Mode};
+use xmpp_core::modules::{contact_addresses, spam_reports};
+use xmpp_core::router::{LinkFault, Route, Router, Session};
+use xmpp_node_api::admin::FederationMode;
+use xmpp_node_api::status::{
+    FederatedName, FederationLink, FederationStatus, LinkState, NodeId, QueueStatus,
+};
+use xmpp_node_api::time::Timestamp;
+
+use crate::federation::trust::{self, CertificateFault};
+use crate::node::Node;
+
+/// The number of failing links that the status names.
+const SHOWN: usize = 10;
+
+/// For each certificate in use, whether the system CAs do not know its issuer.
+#[derive(Debug, Default)]
+pub(crate) struct PrivateIssuers(Mutex<HashMap<CertificateDer<'static>, bool>>);
+
+impl PrivateIssuers {
+    fn known(&self) -> MutexGuard<'_, HashMap<CertificateDer<'static>, bool>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Node {
+    /// `None` if federation is disabled and the node has closed its ports.
+    pub(crate) fn federation_status(&self) -> Option<FederationStatus> {
+        let ports = self.federation.ports();
+        if ports.is_empty() && !federation::is_enabled(&self.streams.applied.router()) {
+            return None;
+        }
+        let mut names = names(&self.streams.applied.router());
+        for it in &mut names {
+            let certificate = self.federation.certificate(&it.name);
+            let leaf = certificate.as_ref().and_then(|it| it.cert.first());
+            it.lacks_certificate = leaf.is_none();
+            it.private_ca =
+                leaf.is_some_and(|it| self.private_issuers.known().get(it) == Some(&true));
+        }
+        let (failing, failing_links) = self.federation_links(SHOWN, is_failing);
+        let incoming_streams = self.federation.incoming_streams() as u64;
+        let router = self.streams.applied.router();
+        let totals = federation::totals(&router);
+        let causes = LinkFault::ALL.iter().map(|it| it.as_str().to_owned());
+        let mut status = FederationStatus {
+            names,
+            ports,
+            incoming_streams,
+            failing_links,
+            failing,
+            sent: totals.sent,
+            received: totals.received,
+            returned: totals.returned,
+            refused: totals.refused,
+            failures: causes.zip(totals.failures).collect(),
+            spam_reports: spam_reports::reports(&router).len() as u64,
+            has_abuse_address: contact_addresses::addresses(&router)
+                .0
+                .get("abuse")
+                .is_some_and(|it| !it.is_empty()),
+            ..FederationStatus::default()
+        };
+        for (_, session, route) in router.routes() {
+            status.links += 1;
+            status.connected_links += u64::from(state(session, route) == LinkState::Connected);
+            status.queue.stanzas += session.queue.len() as u64;
+            status.queue.bytes += session.queue.cost();
+        }
+        Some(status)
+    }
+
+    /// Checks new certificates against the system CAs, for [`FederatedName::private_ca`]. Reading those would block a status.
+    pub(crate) async fn check_issuers(&self) {
+        let names = names(&self.streams.applied.router());
+        let chain = |it: FederatedName| {
+            Some((self.federation.certificate(&it.name)?.cert.clone(), it.name))
+        };
+        let chains: Vec<_> = names.into_iter().filter_map(chain).collect();
+        let mut leaves = chains.iter().filter_map(|(chain, _)| chain.first());
+        if leaves.all(|it| self.private_issuers.known().contains_key(it)) {
+            return;
+        }
+        let checked = tokio::task::spawn_blocking(move || {
+            let mut roots = RootCertStore::empty();
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            let verdicts = chains.iter().filter_map(|(chain, name)| {
+                let is_private =
+                    trust::verify(chain, name, &roots) == Err(CertificateFault::UnknownIssuer);
+                Some((chain.first()?.clone(), is_private))
+            });
+            verdicts.collect::<HashMap<_, _>>()
+        });
+        if let Ok(checked) = checked.await {
+            *self.private_issuers.known() = checked;
+        }
+    }
+
+    /// The first `limit` matching links, failing ones first and then by their queues, and the number of all that match.
+    pub(crate) fn federation_links(
+        &self,
+        limit: usize,
+        matches: impl Fn(&Session, &Route) -> bool,
+    ) -> (Vec<FederationLink>, u64) {
+        let members = self.consensus.members();
+        let member = |id: u64| {
+            let found = members.iter().find(|(it, _)| *it == id);
+            found.map_or_else(|| NodeId(id).to_string(), |(_, it)| it.name.clone())
+        };
+        let router = self.streams.applied.router();
+        let all = router.routes().map(|(_, session, route)| (session, route));
+        let mut all: Vec<_> = all
+            .filter(|(session, route)| matches(session, route))
+            .collect();
+        all.sort_unstable_by_key(|&(session, route)| {
+            (
+                route.failure.is_none(),
+                Reverse(session.queue.len()),
+                session.name.as_str(),
+                route.local.as_str(),
+            )
+        });
+        let links = all.iter().take(limit).map(|&(session, route)| {
+            let (failure, state) = (route.failure.as_ref(), state(session, route));
+            FederationLink {
+                local: route.local.clone(),
+                remote: session.name.as_str().to_owned(),
+                state,
+                node: session.attached.map(|it| member(it.node)),
+                queue: QueueStatus {
+                    stanzas: session.queue.len() as u64,
+                    bytes: session.queue.cost(),
+                },
+                failures: failure.map_or(0, |it| it.attempts),
+                last_error: failure.map(|it| match it.detail.is_empty() {
+                    true => it.cause.text().to_owned(),
+                    false => format!("{}: {}", it.cause.text(), printable(&it.detail)),
+                }),
+                failing_since: failure.map(|it| Timestamp::from_unix_ms(it.since)),
+                next_attempt: failure
+                    .filter(|_| state == LinkState::Waiting)
+                    .map(|it| Timestamp::from_unix_ms(it.retry_at)),
+            }
+        });
+        (links.collect(), all.len() as u64)
+    }
+}
+
+/// The names that federate, without the facts about their certificates.
+fn names(router: &Router) -> Vec<FederatedName> {
+    let domains = &federation::settings(router).domains;
+    let names = federation::local_domains(router)
+        .into_iter()
+        .filter_map(|name| {
+            let policy = federation::policy(router, name)?;
+            let (domain, _) = domains.iter().find(|(_, it)| std::ptr::eq(*it, policy))?;
+            Some(FederatedName {
+                name: name.to_owned(),
+                domain: domain.clone(),
+                mode: mode(policy.mode),
+                ..FederatedName::default()
+            })
+        });
+    names.collect()
+}
+
+/// A new connection does not end a failure: only a confirmed stanza does.
+fn is_failing(session: &Session, route: &Route) -> bool {
+    route.failure.is_some() && !session.queue.is_empty()
+}
+
+fn state(session: &Session, route: &Route) -> LinkState {
+    match session.attached {
+        Some(_) if route.is_connected => LinkState::Connected,
+        Some(_) => LinkState::Connecting,
+        None if session.queue.is_empty() => LinkState::Idle,
+        None if route.failure.is_some() => LinkState::Waiting,
+        None => LinkState::Connecting,
+    }
+}
+
+pub(crate) const fn mode(mode: Mode) -> FederationMode {
+    match mode {
+        Mode::Off => FederationMode::Off,
+        Mode::Push => FederationMode::Push,
+        Mode::List => FederationMode::List,
+        Mode::Open => FederationMode::Open,
+    }
+}
+
+/// A remote server's text as one line that cannot control a terminal.
+pub(crate) fn printable(text: &str) -> String {
+    text.replace(xmpp_files::text::is_unseen, " ")
+}

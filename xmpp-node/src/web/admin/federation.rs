@@ -1,0 +1,222 @@
+//! The page of federation, with its links and blocked domains, and the page of spam reports.
+
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{
+    Federation, FederationMember, FederationMode, Request, SpamReport, call,
+};
+use xmpp_node_api::status::FederationLink;
+use xmpp_web::page::{card, rows, when};
+
+use super::form::{Form, Kind, invalid};
+use super::parts::{ACTION, done, number, report, table, text, url};
+use super::{Admin, Dialog, Page, Routes};
+
+const SECTION: &str = "/federation";
+const REPORTS: &str = "/federation/reports";
+/// The maximum number of links and of blocked domains on the page.
+const ROWS: usize = 100;
+const CHANGES: [(&str, &str); 3] = [
+    ("block", "The domain was blocked."),
+    ("unblock", "The domain was unblocked."),
+    ("dismiss", "The report was dismissed."),
+];
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route(SECTION, get(show))
+        .route(REPORTS, get(reports))
+        .route("/federation/block", get(block).post(block))
+        .route("/federation/unblock", get(unblock).post(unblock))
+        .route("/federation/dismiss", get(dismiss).post(dismiss))
+}
+
+async fn show(admin: Admin, form: Form) -> Page {
+    let state = admin.request(call::ShowFederation {}).await?;
+    let links = admin
+        .request(call::ListFederationLinks { remote: None })
+        .await?;
+    let blocked = admin.request(call::ListBlockedDomains {}).await?.domains;
+    let actions = html! {
+        a.button href="/federation/block" { "Block a domain" }
+        a.button href="/federation/unblock" { "Unblock a domain" }
+        a.button href=(REPORTS) { "Spam reports" }
+    };
+    let more = |total: u64, command: &str| {
+        html! { @if total > ROWS as u64 { p.sub { "The first " (ROWS) " of " (number(total)) " are shown. " code { (command) } " lists more." } } }
+    };
+    let columns = [
+        "Remote domain",
+        "Local domain",
+        "State",
+        "Member",
+        "Queued",
+        "Last error",
+        "Next attempt (UTC)",
+    ];
+    let link_list = html! {
+        (table(columns, links.links.iter().take(ROWS).map(link), "There are no links."))
+        (more(links.total, "xmpp federation links"))
+    };
+    let blocked_list = html! {
+        (table(["Domain, with its subdomains"], blocked.iter().take(ROWS).map(|it| [text(it)]), "No domain is blocked."))
+        (more(blocked.len() as u64, "xmpp federation blocked"))
+    };
+    let is_on = state.members.iter().any(|it| it.status.is_some());
+    let main = html! {
+        h1 { "Federation" }
+        (report(&form, &CHANGES))
+        (admin.actions(actions))
+        (card("settings", "Settings", settings(&state.settings)))
+        @if is_on {
+            (card("members", "Members", table(["Member", "Ports", "Incoming streams"], state.members.iter().map(member), "")))
+            (card("links", "Links", link_list))
+        }
+        (card("blocked", "Blocked domains", blocked_list))
+    };
+    Ok(admin.page(SECTION, "Federation", main))
+}
+
+fn settings(settings: &Federation) -> Markup {
+    let list = |names: &std::collections::BTreeSet<String>| {
+        text(&Vec::from_iter(names.iter().cloned()).join(", "))
+    };
+    let on = settings
+        .domains
+        .iter()
+        .filter(|(_, it)| it.mode != FederationMode::Off);
+    let domains = on.map(|(name, it)| {
+        let is_list = it.mode == FederationMode::List;
+        [
+            text(name),
+            html! { (it.mode.name()) @if is_list && it.push { ", and push" } },
+            html! { @if is_list { (list(&it.allow)) } },
+            html! { @if it.reject_strangers { "rejected" } @else if it.mode != FederationMode::Push { "accepted" } },
+        ]
+    });
+    let none = "Federation is disabled. To enable it, run `xmpp federation enable`, or set `spec.federation` on Kubernetes.";
+    let others = [
+        ("Open room services", &settings.room_services),
+        ("Bridges", &settings.bridges),
+        ("Allowed networks", &settings.allowed_networks),
+    ];
+    let others = others.into_iter().filter(|(_, it)| !it.is_empty());
+    html! {
+        (table(["Domain", "Mode", "Allowed domains", "Strangers"], domains, none))
+        @if others.clone().next().is_some() { (rows(others.map(|(label, it)| (label, list(it))))) }
+    }
+}
+
+fn member(member: &FederationMember) -> [Markup; 3] {
+    let ports = member.status.iter().flat_map(|it| &it.ports);
+    [
+        text(&member.name),
+        html! {
+            @for port in ports { div { (port.address) @if let Some(error) = &port.error { " is closed: " (text(error)) } } }
+            @if let Some(error) = &member.error { (text(error)) }
+        },
+        html! { @if let Some(status) = &member.status { (number(status.incoming_streams)) } },
+    ]
+}
+
+fn link(link: &FederationLink) -> [Markup; 7] {
+    [
+        text(&link.remote),
+        text(&link.local),
+        html! { (link.state.name()) },
+        link.node.as_deref().map(text).unwrap_or_default(),
+        html! { (number(link.queue.stanzas)) },
+        link.last_error.as_deref().map(text).unwrap_or_default(),
+        link.next_attempt.map(when).unwrap_or_default(),
+    ]
+}
+
+async fn reports(admin: Admin, form: Form) -> Page {
+    if !admin.may_change() {
+        return Err(admin.read_only().into());
+    }
+    let all = admin.request(call::ListSpamReports {}).await?;
+    let columns = [
+        "Reported address",
+        "Time (UTC)",
+        "Reporter",
+        "Reason",
+        "Comment",
+        ACTION,
+    ];
+    let main = html! {
+        h1 { "Spam reports" }
+        (report(&form, &CHANGES))
+        (card("reports", "Newest first", table(columns, all.iter().rev().map(spam_report), "There are no reports.")))
+    };
+    Ok(admin.page(SECTION, "Spam reports", main))
+}
+
+fn spam_report(report: &SpamReport) -> [Markup; 6] {
+    let dismiss = url("/federation/dismiss", &[("id", &report.id.to_string())]);
+    [
+        text(&report.reported),
+        when(report.time),
+        text(&report.reporter),
+        text(&report.reason),
+        text(&report.text),
+        html! { a href=(dismiss) { "Dismiss" span.unseen { " the report " (report.id) } } },
+    ]
+}
+
+async fn block(admin: Admin, mut form: Form) -> Page {
+    let request = |form: &Form| {
+        Ok(Request::BlockDomains {
+            domains: vec![form.trimmed("domains")],
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done(SECTION, "", "block");
+    }
+    let hint = "Its subdomains are blocked too. Its users leave all rooms, and queued stanzas return to their senders. Contacts are kept.";
+    let field = form.field(Kind::Name, "domains", "Remote domain", "", hint);
+    admin.dialog(&form, dialog("Block a domain", "Block", field, SECTION))
+}
+
+async fn unblock(admin: Admin, mut form: Form) -> Page {
+    let request = |form: &Form| {
+        Ok(Request::UnblockDomains {
+            domains: vec![form.trimmed("domains")],
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done(SECTION, "", "unblock");
+    }
+    let field = form.field(Kind::Name, "domains", "Blocked domain", "", "");
+    admin.dialog(&form, dialog("Unblock a domain", "Unblock", field, SECTION))
+}
+
+async fn dismiss(admin: Admin, mut form: Form) -> Page {
+    let request = |form: &Form| {
+        let id = form
+            .get("id")
+            .parse::<u64>()
+            .map_err(|_| invalid("id", "must be a number"))?;
+        Ok(Request::DismissSpamReports { ids: vec![id] })
+    };
+    if admin.submit(&mut form, request).await {
+        return done(REPORTS, "", "dismiss");
+    }
+    let fields = html! { (form.hidden("id")) p { "The report is deleted. The reporter's own blocklist is unchanged." } };
+    admin.dialog(
+        &form,
+        dialog("Dismiss this report?", "Dismiss", fields, REPORTS),
+    )
+}
+
+fn dialog<'a>(heading: &'a str, button: &'a str, fields: Markup, back: &'a str) -> Dialog<'a> {
+    Dialog {
+        section: SECTION,
+        heading,
+        object: "",
+        fields,
+        button,
+        destroys: false,
+        back,
+    }
+}
