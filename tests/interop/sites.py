@@ -169,6 +169,7 @@ s2s_direct_tls_ports = {{ {DIRECT} }}
 c2s_direct_tls_{own}
 s2s_direct_tls_{own}
 s2s_secure_auth = true
+bounce_blocked_messages = true
 authentication = "internal_plain"
 storage = {{ archive = "memory"; muc_log = "memory" }}
 modules_enabled = {{ "blocklist"; "carbons"; "dialback"; "disco"; "mam"; "pep"; "ping"; "roster"; "saslauth"; "smacks"; "tls"; "vcard4";
