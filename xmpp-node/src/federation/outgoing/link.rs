@@ -109,9 +109,7 @@ pub(super) async fn serve(
         if deadline < alarm.deadline() || alarm.is_elapsed() {
             alarm.as_mut().reset(deadline);
         }
-        gate.mark_unchanged();
-        let is_open = links.contact.is_open();
-        let writes = is_open && !link.is_sent() && link.broken.is_none();
+        let writes = links.contact.is_open() && !link.is_sent() && link.broken.is_none();
         link.framer.buffer().reserve(READ_BYTES);
         tokio::select! {
             read = reader.read_buf(link.framer.buffer()) => if let Err(end) = link.count(read) {
@@ -122,7 +120,7 @@ pub(super) async fn serve(
                 Err(error) => link.broken = Some((error, link.start.elapsed() + LINGER)),
             },
             () = attachment.signal.changed() => {}
-            _ = gate.changed(), if !is_open => {}
+            _ = gate.changed() => {}
             () = &mut alarm => {}
         }
     };

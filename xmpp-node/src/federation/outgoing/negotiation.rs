@@ -232,7 +232,7 @@ async fn secure(
             .map_err(|it| Failure::new(LinkFault::Certificate, format!("the certificate {it}")))?;
         Ok(Box::new(socket) as Box<dyn Socket>)
     };
-    Requester::new(Rank::Client, None).drive(handshake).await
+    Requester::new(Rank::Server, None).drive(handshake).await
 }
 
 pub(super) const CONNECTION_CLOSED: &str = "the server closed the connection";
