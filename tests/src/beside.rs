@@ -8,6 +8,7 @@ mod chat;
 mod conference;
 mod crowds;
 mod day;
+mod federation;
 mod history;
 mod isolation;
 mod morning;
@@ -47,7 +48,7 @@ pub struct Plan {
     pub modes: Vec<Mode>,
     /// Modes of load in [`Part::Archive`].
     pub archive_modes: Vec<Mode>,
-    /// Modes of load in the parts of [`Part::CROWDS`] that have one; without any, each has its usual one.
+    /// Modes of load in the parts of [`Part::CROWDS`] that have one, and in those with federation; without any, each has its usual one.
     pub crowd_modes: Vec<Mode>,
     /// Clients in each of these parts, at least 2; without it, each has its usual number.
     pub crowd: Option<usize>,
@@ -129,7 +130,11 @@ pub enum Part {
     Rooms,
     /// Messages between clients, all of which are archived.
     Archive,
-    /// The same, with and without uploads beside them.
+    /// The same between two federated servers.
+    Federation,
+    /// The throughput of one cluster and of two federated ones, each on its own core.
+    Clusters,
+    /// Archived messages, with and without uploads beside them.
     Uploads,
     /// Pages of small and large archives, and the memory and start of their nodes.
     History,
@@ -144,8 +149,8 @@ pub enum Part {
 }
 
 impl Part {
-    /// The parts that measure peers. All but the last share their servers.
-    pub const WITH_PEERS: [Self; 7] = [
+    /// The parts that measure peers. All but the last two share their servers.
+    pub const WITH_PEERS: [Self; 8] = [
         Self::Rest,
         Self::Login,
         Self::Bridges,
@@ -153,6 +158,7 @@ impl Part {
         Self::Killed,
         Self::Rooms,
         Self::Archive,
+        Self::Federation,
     ];
 
     /// The parts that measure both peers and other builds, on servers of their own.
@@ -203,13 +209,9 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
-        if part.has_builds() {
-            let programs = (&*binary, &*builds);
-            records.add(match part {
-                Part::Day => day::run(programs, plan, say).await?,
-                Part::Sizing => sizing::run(programs, plan, say).await?,
-                _ => crowds::run(part, programs, plan, say).await?,
-            })?;
+        if part.has_builds() || matches!(part, Part::Federation | Part::Clusters) {
+            servers.clear();
+            records.add(run_alone(part, (&binary, &builds), plan, say).await?)?;
             continue;
         }
         if part == Part::Archive || !Part::WITH_PEERS.contains(&part) {
@@ -236,12 +238,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             }
         }
         if part == Part::Archive {
-            let archiving = plan.peers.iter().flat_map(|peer| match peer {
-                Peer::Ejabberd => &[Peer::Ejabberd][..],
-                Peer::Prosody => &[Peer::Prosody, Peer::ProsodyWal],
-                _ => &[],
-            });
-            for &peer in archiving {
+            for peer in archiving(&plan.peers) {
                 say(&format!("starting {} with an archive", peer.name()));
                 servers.push(Server::peer(peer, 1, true).await?);
             }
@@ -270,12 +267,17 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             Part::Killed => turns.killed().await,
             Part::Rooms => turns.rooms().await,
             Part::Archive => {
-                let named = |&mode| (case(mode, Transport::Tls), (mode, 0));
+                let named = |&mode| (case(mode, Transport::Tls), (mode, 0, chat::LOCAL));
                 let cases: Vec<_> = plan.archive_modes.iter().map(named).collect();
                 turns.chat(&cases).await;
             }
             Part::Uploads => {
-                let named = |uploads| (format!("{uploads} uploads"), (Mode::Rate(500), uploads));
+                let named = |uploads| {
+                    (
+                        format!("{uploads} uploads"),
+                        (Mode::Rate(500), uploads, chat::LOCAL),
+                    )
+                };
                 turns.chat(&[0, 6].map(named)).await;
             }
             Part::History => history::run(&binary, plan, &mut turns.record, say).await?,
@@ -291,6 +293,32 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         records.add(turns.record)?;
     }
     Ok(records)
+}
+
+/// Runs a part that starts its own servers.
+async fn run_alone(
+    part: Part,
+    programs: (&Path, &[PathBuf]),
+    plan: &Plan,
+    say: &dyn Fn(&str),
+) -> Result<Record> {
+    match part {
+        Part::Day => day::run(programs, plan, say).await,
+        Part::Sizing => sizing::run(programs, plan, say).await,
+        Part::Federation => federation::cost(programs.0, plan, say).await,
+        Part::Clusters => federation::growth(programs.0, plan, say).await,
+        _ => crowds::run(part, programs, plan, say).await,
+    }
+}
+
+/// The variants of these peers that have an archive.
+fn archiving(peers: &[Peer]) -> impl Iterator<Item = Peer> {
+    let variants = peers.iter().flat_map(|peer| match peer {
+        Peer::Ejabberd => &[Peer::Ejabberd][..],
+        Peer::Prosody => &[Peer::Prosody, Peer::ProsodyWal],
+        _ => &[],
+    });
+    variants.copied()
 }
 
 fn build_name(build: &Path, number: usize) -> String {

@@ -105,7 +105,7 @@ impl Clients {
         let mut client = self.connect(to).await?;
         client.log_in(&user).await?;
         client.bind(&resource).await?;
-        Ok((format!("{user}@{DOMAIN}/{resource}"), client))
+        Ok((format!("{user}@{}/{resource}", self.domain), client))
     }
 
     /// Opens a stream and waits for its features.

@@ -87,6 +87,17 @@ impl Lab {
         bridges: Vec<String>,
         tune: impl Fn(&mut Config) + Send + Sync + 'static,
     ) -> Result<Self> {
+        Self::with_sections(binary, nodes, bridges, tune, |_| String::new()).await
+    }
+
+    /// The same with [`Plan::sections`].
+    pub(crate) async fn with_sections(
+        binary: &Path,
+        nodes: u8,
+        bridges: Vec<String>,
+        tune: impl Fn(&mut Config) + Send + Sync + 'static,
+        sections: fn(&site::Site) -> String,
+    ) -> Result<Self> {
         let mut dir = tempfile::tempdir()?;
         dir.disable_cleanup(std::env::var_os("XMPP_TESTS_KEEP").is_some());
         let tune: Arc<dyn Fn(&mut Config) + Send + Sync> = Arc::new(tune);
@@ -96,6 +107,7 @@ impl Lab {
                 port_offset: site::free_offset(nodes)?,
                 bridges: bridges.clone(),
                 tune: Arc::clone(&tune),
+                sections,
                 ..Plan::new(dir.path().join(format!("c{attempt}")), binary.to_owned())
             };
             match Cluster::start(plan, &mut |_| ()).await {

@@ -76,10 +76,16 @@ impl Peer {
         archives: bool,
         population: Population,
         company: Option<&Company>,
+        link: Option<&Link<'_>>,
     ) -> Result<Running> {
         let dir = tempfile::tempdir()?;
         let pki = Pki::create(&dir.path().join("pki"))?;
         pki.issue_component(&[DOMAIN.to_owned()], &[])?;
+        if let Some(link) = link {
+            for file in ["component.crt", "component.key", "public-ca.crt"] {
+                fs::copy(link.pki.path(file), pki.path(file))?;
+            }
+        }
         let clustered = self == Self::EjabberdCluster;
         let mut nodes = Vec::new();
         // All nodes have the same ports, each on its own address.
@@ -110,6 +116,8 @@ impl Peer {
                 population,
                 company,
                 database: database.as_ref(),
+                domain: link.map_or(DOMAIN, |link| link.domain),
+                link,
             };
             fs::create_dir(site.dir)?;
             let (command, ready) = match self {
@@ -147,6 +155,16 @@ impl Peer {
     }
 }
 
+/// How a peer federates with one other server on loopback.
+pub(crate) struct Link<'a> {
+    /// Has a certificate for both.
+    pub(crate) pki: &'a Pki,
+    pub(crate) domain: &'static str,
+    pub(crate) port: u16,
+    pub(crate) remote: &'static str,
+    pub(crate) remote_port: u16,
+}
+
 /// What the configuration of a node is made of.
 struct Site<'a> {
     dir: &'a Path,
@@ -159,6 +177,9 @@ struct Site<'a> {
     population: Population,
     company: Option<&'a Company>,
     database: Option<&'a Postgresql>,
+    /// The domain of the users.
+    domain: &'static str,
+    link: Option<&'a Link<'a>>,
 }
 
 /// A running peer. Dropping it ends its processes and removes its files.
@@ -252,7 +273,7 @@ impl Drop for Node {
     }
 }
 
-fn free_ports<const N: usize>() -> Result<[u16; N]> {
+pub(crate) fn free_ports<const N: usize>() -> Result<[u16; N]> {
     let (mut ports, mut held) = ([0; N], Vec::new());
     for port in &mut ports {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;

@@ -2,6 +2,7 @@
 //!
 //! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms. No limit of a server slows a load down.
 
+mod federated;
 mod populated;
 
 use std::net::SocketAddr;
@@ -15,7 +16,7 @@ use callbridge::{Config, Secret, Security, Servers};
 use clap::ValueEnum;
 use tokio::sync::OnceCell;
 use tokio::time::sleep;
-use xmpp_demo::site::DOMAIN;
+use xmpp_demo::site::{DOMAIN, Site};
 use xmpp_node_api::admin::{Chat, Request, Upload};
 
 use crate::client::{Client, Clients};
@@ -33,6 +34,8 @@ pub struct Server {
     pub version: String,
     /// The ports of each node.
     pub nodes: Vec<Ports>,
+    /// The server with which this one federates. It counts as a part of this one in all measurements of cost.
+    pub(crate) partner: Option<Box<Self>>,
     kind: Kind,
     pairs: usize,
     ca: PathBuf,
@@ -70,7 +73,7 @@ impl Server {
     /// # Errors
     /// If it does not start.
     pub async fn ours(binary: &Path, nodes: u8, pairs: u8) -> Result<Self> {
-        Self::start(binary, nodes, pairs, false).await
+        Self::start(binary, nodes, pairs, false, |_| String::new()).await
     }
 
     /// Starts three nodes with all services for chat. They have a port for browsers in place of that for bridges without TLS.
@@ -78,8 +81,13 @@ impl Server {
     /// # Errors
     /// If they do not start.
     pub async fn chatting(binary: &Path, pairs: u8) -> Result<Self> {
-        let server = Self::start(binary, 3, pairs, true).await?;
-        let lab = server.lab().context("the cluster is ours")?;
+        let server = Self::start(binary, 3, pairs, true, |_| String::new()).await?;
+        server.enable_chat().await?;
+        Ok(server)
+    }
+
+    async fn enable_chat(&self) -> Result<()> {
+        let lab = self.lab().context("the cluster is ours")?;
         let upload = Upload {
             url: format!("https://{DOMAIN}"),
             daily_bytes: Some(4 << 30),
@@ -91,12 +99,18 @@ impl Server {
             ..Chat::default()
         }));
         lab.cluster.call(0, &chat).await?;
-        Ok(server)
+        Ok(())
     }
 
-    async fn start(binary: &Path, nodes: u8, pairs: u8, has_browsers: bool) -> Result<Self> {
+    async fn start(
+        binary: &Path,
+        nodes: u8,
+        pairs: u8,
+        has_browsers: bool,
+        sections: fn(&Site) -> String,
+    ) -> Result<Self> {
         let pairs = usize::from(pairs);
-        let lab = Lab::of_build(binary, nodes, bridges(pairs), move |config| {
+        let tune = move |config: &mut xmpp_node_api::config::Config| {
             crowd::room(config, MOST as usize);
             if let Some(clients) = &mut config.clients {
                 clients.users = MOST;
@@ -104,8 +118,8 @@ impl Server {
                 clients.anonymous = false;
                 config.component.plain_listen = clients.websocket_listen.take_if(|_| !has_browsers);
             }
-        })
-        .await?;
+        };
+        let lab = Lab::with_sections(binary, nodes, bridges(pairs), tune, sections).await?;
         let nodes = lab.cluster.sites().iter().map(|site| Ports {
             tls: site.addresses.component,
             plain: site.addresses.websocket,
@@ -115,6 +129,7 @@ impl Server {
             name: OURS.to_owned(),
             version: version(binary),
             nodes: nodes.collect(),
+            partner: None,
             pairs,
             ca: lab.cluster.pki().public_ca(),
             clients: OnceCell::new(),
@@ -134,6 +149,11 @@ impl Server {
     /// The process id of each node, and those of its database server.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
+        self.sides().flat_map(Self::own_pids).collect()
+    }
+
+    /// The same without those of its partner.
+    pub(crate) fn own_pids(&self) -> Vec<u32> {
         match &self.kind {
             Kind::Ours(lab) => (0..self.nodes.len())
                 .filter_map(|node| Some(lab.cluster.process(node)?.pid()))
@@ -248,13 +268,15 @@ impl Server {
 
     /// Whether each store has synced all records. The peers store a message before they deliver it.
     pub(crate) async fn has_stored_all(&self) -> Result<bool> {
-        let Some(lab) = self.lab() else {
-            return Ok(true);
-        };
-        let stores: Option<Vec<_>> = lab.all().await?.into_iter().map(|it| it.store).collect();
-        let stores = stores.context("a node has no store")?;
-        let last = stores.iter().map(|store| store.last).max();
-        Ok(stores.iter().all(|store| Some(store.cursor) >= last))
+        for lab in self.sides().filter_map(Self::lab) {
+            let stores: Option<Vec<_>> = lab.all().await?.into_iter().map(|it| it.store).collect();
+            let stores = stores.context("a node has no store")?;
+            let last = stores.iter().map(|store| store.last).max();
+            if stores.iter().any(|store| Some(store.cursor) < last) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// The file of the CA that its certificates come from.

@@ -105,9 +105,10 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
 
 /// The benchmark itself fails if an archive lacks a message, a page is wrong, or an upload is refused.
 #[test]
-fn archives_uploads_and_a_filled_store_are_measured() -> Result<()> {
+fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
     let cases = [
         ("uploads", &["cpu_us", "uploaded_mb"][..]),
+        ("federation", &["cpu_us"]),
         ("history", &["page_ms", "cold_page_ms", "start_ms"]),
     ];
     let measure = |(part, figures): (&str, &[&str])| {

@@ -16,17 +16,23 @@ use crate::measure::Threads;
 use crate::record::{Figure, Figures};
 use crate::server::Server;
 
+/// Whether the user with this number is at the partner of the server. The users 0 and 1 are a pair, and so on.
+pub(super) type Placement = fn(usize) -> bool;
+
+/// All users are at the server itself.
+pub(super) const LOCAL: Placement = |_| false;
+
 /// Lets the users chat for so long while `uploaders` others upload one file after the other.
 ///
 /// The CPU time counts from before the first message until all stores have synced the last one.
 pub(super) async fn measure(
     server: &Server,
-    (mode, uploaders): (Mode, usize),
+    (mode, uploaders, placement): (Mode, usize, Placement),
     plan: &Plan,
     during: Duration,
 ) -> Result<Figures> {
-    let mut chatting = sessions(server, 0, USERS).await?;
-    let mut uploading = sessions(server, USERS, uploaders).await?;
+    let mut chatting = sessions(server, placement, 0, USERS).await?;
+    let mut uploading = sessions(server, LOCAL, USERS, uploaders).await?;
     let before = archived(&mut chatting).await?;
     server.calm().await;
 
@@ -42,7 +48,7 @@ pub(super) async fn measure(
     let (uploaded, spent) = (uploaded?, spent?);
     ensure!(measured.received > 0, "no message arrived in time");
 
-    let mut asking = sessions(server, 0, USERS).await?;
+    let mut asking = sessions(server, placement, 0, USERS).await?;
     let (added, delivered) = (archived(&mut asking).await? - before, measured.delivered);
     for (_, client) in asking.into_iter().chain(uploading) {
         drop(client.serve(|_| ()));
@@ -61,10 +67,17 @@ pub(super) async fn measure(
 }
 
 /// A session for each of some users, on one node after the other.
-async fn sessions(server: &Server, first: usize, users: usize) -> Result<Vec<(String, Client)>> {
+async fn sessions(
+    server: &Server,
+    placement: Placement,
+    first: usize,
+    users: usize,
+) -> Result<Vec<(String, Client)>> {
     let leader = server.first().await?;
     crowd(users, async |number| {
-        server.client_of(first + number, leader + number).await
+        let partner = server.partner.as_deref().filter(|_| placement(number));
+        let side = partner.unwrap_or(server);
+        side.client_of(first + number, leader + number).await
     })
     .await
 }

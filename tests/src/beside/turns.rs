@@ -72,7 +72,7 @@ impl<'a> Turns<'a> {
                     let mut measured = measured.context("it does not end").flatten();
                     // The processes of PostgreSQL share memory, so their sum would be wrong.
                     if let Ok(figures) = &mut measured
-                        && self.record.part != Part::Archive
+                        && !matches!(self.record.part, Part::Archive | Part::Federation)
                     {
                         let memory = mebibytes(server.memory().sum());
                         figures.entry(Figure::MemoryMib).or_insert(memory);
@@ -160,12 +160,13 @@ impl<'a> Turns<'a> {
     }
 
     /// Measures each mode beside so many uploads at once.
-    pub(super) async fn chat(&mut self, cases: &[(String, (Mode, usize))]) {
+    pub(super) async fn chat(&mut self, cases: &[(String, (Mode, usize, chat::Placement))]) {
         let plan = self.plan;
         self.record.pairs = (chat::USERS / 2) as u8;
+        let placement = cases.last().map_or(chat::LOCAL, |(_, case)| case.2);
         for server in &self.servers {
             // A fault shows again in the turns, which note it.
-            let _ = chat::measure(server, (Mode::Window(1), 0), plan, WARM_UP).await;
+            let _ = chat::measure(server, (Mode::Window(1), 0, placement), plan, WARM_UP).await;
         }
         self.take(cases, async |server, case| {
             chat::measure(server, case, plan, plan.measure).await

@@ -33,7 +33,8 @@ struct Arguments {
     nodes: Vec<u8>,
     /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N messages per second in
     /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000; in
-    /// the part `archive` rate:100, rate:500 and window:4; the parts `chatter`, `busy`, `feed` and `large` have one each].
+    /// the part `archive` rate:100, rate:500 and window:4; in the part `federation` rate:100 and window:16; the parts
+    /// `chatter`, `busy`, `feed`, `large` and `clusters` have one each].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
     /// Duration of the measurement of each mode, and the time within which people enter conferences [default: 10s; in the
@@ -101,7 +102,7 @@ struct Arguments {
     /// all. Sizes may follow, as in `users:1000,10000`.
     #[arg(long, value_name = "WHAT", num_args = 0.., default_missing_values = CAUSES, group = "comparison", required_if_eq("part", "scale"))]
     scale: Vec<Series>,
-    /// The parts of a comparison [default: with `--beside`, those from rest to archive].
+    /// The parts of a comparison [default: with `--beside`, those from rest to federation].
     #[arg(long, value_delimiter = ',', group = "comparison")]
     part: Vec<Part>,
     /// How bridges connect in the part `bridges`.

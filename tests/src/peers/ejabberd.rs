@@ -14,7 +14,7 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use xmpp_demo::site::DOMAIN;
 
-use super::{Site, postgresql};
+use super::{Link, Site, postgresql};
 use crate::crowd::PASSWORD;
 use crate::population::{ITERATIONS, Population, SALT, keys};
 
@@ -41,12 +41,14 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
     }
     if let Some((company, database)) = site.company.zip(site.database) {
         company::load(database, company)?;
+    }
+    if site.company.is_some() || site.link.is_some() {
         // Busy waiting would count as CPU time, and take the cores from PostgreSQL.
         command.args(["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]);
     }
     let prepare = match address == Ipv4Addr::LOCALHOST {
         true if site.company.is_some() => "ok".to_owned(),
-        true => populate(site.population),
+        true => populate(site.domain, site.population),
         false => "ok = ejabberd_cluster:join('ejabberd@127.0.0.1')".to_owned(),
     };
     command
@@ -64,7 +66,7 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
 
 /// Expressions of Erlang that write users and rosters into the tables of Mnesia. Rosters are held in memory, as ours are; by default
 /// each is read from a file.
-fn populate(population: Population) -> String {
+fn populate(domain: &str, population: Population) -> String {
     let [stored, server] = keys().map(|key| BASE64_STANDARD.encode(key));
     let (salt, users) = (BASE64_STANDARD.encode(SALT), population.users);
     let distances: Vec<usize> = population.distances().collect();
@@ -75,7 +77,7 @@ fn populate(population: Population) -> String {
         }
     };
     format!(
-        r#"{move_roster} Host = <<{DOMAIN:?}>>,
+        r#"{move_roster} Host = <<{domain:?}>>,
         Names = list_to_tuple([<<"user", (integer_to_binary(N))/binary>> || N <- lists:seq(0, {users} - 1)]),
         Keys = {{scram, <<{stored:?}>>, <<{server:?}>>, <<{salt:?}>>, sha256, {ITERATIONS}}},
         [mnesia:dirty_write({{passwd, {{U, Host}}, Keys}}) || U <- tuple_to_list(Names)],
@@ -110,7 +112,7 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         "backlog": 128, "max_fsm_queue": PLENTY,
     });
     let mut all = json!({
-        "hosts": [DOMAIN],
+        "hosts": [site.domain],
         "loglevel": "error",
         "certfiles": [pem],
         "acme": { "auto": false },
@@ -141,10 +143,27 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         all["sql_username"] = postgresql::NAME.into();
         all["modules"]["mod_mam"] = json!({ "db_type": "sql", "default": "always" });
     }
+    if let Some(link) = site.link {
+        federate(&mut all, site, link);
+    }
     if site.company.is_some() {
         company::configure(&mut all);
     }
     Ok(all)
+}
+
+/// The domains are IP addresses, which the certificate does not name, so ejabberd falls back to dialback.
+fn federate(all: &mut Value, site: &Site<'_>, link: &Link<'_>) {
+    all["s2s_access"] = "all".into();
+    all["s2s_use_starttls"] = "required".into();
+    all["ca_file"] = json!(site.ca);
+    all["outgoing_s2s_port"] = link.remote_port.into();
+    all["modules"]["mod_s2s_dialback"] = json!({});
+    if let Some(listeners) = all["listen"].as_array_mut() {
+        listeners.push(json!({
+            "module": "ejabberd_s2s_in", "ip": link.domain, "port": link.port, "max_fsm_queue": PLENTY,
+        }));
+    }
 }
 
 /// The folder with the package's `ejabberd-VERSION`, which is in the one of the processor's architecture, unless

@@ -10,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use xmpp_demo::site::DOMAIN;
 
-use super::Site;
+use super::{Link, Site};
 use crate::crowd::PASSWORD;
 use crate::population::{ITERATIONS, Population, SALT, hex, keys};
 use crate::server::user;
@@ -23,6 +23,8 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         certificate,
         key,
         bridges,
+        ca,
+        domain,
         ..
     } = site;
     let [tls, plain, client] = [ports.tls, ports.plain, ports.client].map(|address| address.port());
@@ -42,6 +44,10 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         0 => "",
         _ => r#", "roster""#,
     };
+    let (s2s, no_s2s, s2s_settings) = match site.link {
+        Some(link) => (r#", "tls", "fixed_address""#, "", federation(dir, link)?),
+        None => ("", r#", "s2s", "s2s_auth_certs""#, String::new()),
+    };
     let mut text = format!(
         r#"run_as_root = true
 data_path = {dir:?}
@@ -58,13 +64,14 @@ c2s_direct_tls_ports = {{ {client} }}
 component_ports = {{ {plain} }}
 -- Components get TLS only on a port of net_multiplex.
 ssl_ports = {{ {tls} }}
-ssl = {{ certificate = {certificate:?}, key = {key:?} }}
-modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{modules}{roster} }}
-modules_disabled = {{ "s2s", "s2s_auth_certs"{offline} }}
+ssl = {{ certificate = {certificate:?}, key = {key:?}, cafile = {ca:?} }}
+modules_enabled = {{ "disco", "ping", "saslauth", "smacks", "net_multiplex"{modules}{roster}{s2s} }}
+modules_disabled = {{ "dialback"{no_s2s}{offline} }}
 authentication = "internal_hashed"
 password_hash = "SHA-256"
 {storage}
-VirtualHost "{DOMAIN}"
+{s2s_settings}
+VirtualHost "{domain}"
 Component "conference.{DOMAIN}" "muc"
 -- Rooms beyond this number would be swapped to disk.
 muc_room_cache_size = 10000
@@ -80,13 +87,34 @@ muc_room_cache_size = 10000
     let config = dir.join("prosody.cfg.lua");
     fs::write(&config, text)?;
 
-    populate(&folder(dir, DOMAIN), site.population)?;
+    populate(&folder(dir, domain), site.population)?;
     if let Some(company) = site.company {
         company::load(dir, company)?;
     }
     let mut command = Command::new("prosody");
     command.arg("-F").arg("--config").arg(config);
     Ok(command)
+}
+
+/// Writes a module that replaces DNS with the address of the other server, and returns the settings for federation.
+fn federation(dir: &Path, link: &Link<'_>) -> Result<String> {
+    let Link {
+        port,
+        remote,
+        remote_port,
+        ..
+    } = link;
+    let module = format!(
+        r#"local manual = require "net.resolvers.manual"
+require("net.resolvers.service").new = function(host, service, _, extra)
+    local is_known = host == "{remote}" and service == "xmpp-server"
+    return manual.new(is_known and {{ {{ "tcp4", "127.0.0.1", {remote_port}, extra }} }} or {{}})
+end"#
+    );
+    fs::write(dir.join("mod_fixed_address.lua"), module)?;
+    Ok(format!(
+        "plugin_paths = {{ {dir:?} }}\ns2s_ports = {{ {port} }}\ns2s_secure_auth = true"
+    ))
 }
 
 /// Writes the files of accounts and rosters into the folder of the host.

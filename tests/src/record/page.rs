@@ -87,7 +87,14 @@ pub(super) fn circumstances(record: &Record) -> String {
     }
     if matches!(
         record.part,
-        Part::Bridges | Part::Clients | Part::Killed | Part::Archive | Part::Uploads | Part::Builds
+        Part::Bridges
+            | Part::Clients
+            | Part::Killed
+            | Part::Archive
+            | Part::Federation
+            | Part::Clusters
+            | Part::Uploads
+            | Part::Builds
     ) {
         facts.push(format!("{pairs} pair(s), messages of {bytes} bytes"));
     }
@@ -205,6 +212,19 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              for it. CPU time includes the database, and is measured until at least 1.3 s after the last message. For this server, the\n\
              measurement also continues until the stores have synced that message. Queries then check that the archives have grown by\n\
              two messages for each delivery.",
+            &[],
+        ),
+        Part::Federation => (
+            "Federation",
+            "The load of the comparison with an archive, but the users of each pair are at two federated servers of the same kind. For\n\
+             this server, these are two clusters of three nodes. Both sides archive each message, and the CPU time is that of both with\n\
+             their databases. At `rate:100` messages travel singly, and with a window they travel in bursts.",
+            &[],
+        ),
+        Part::Clusters => (
+            "Two clusters",
+            "Twenty users chat in pairs as fast as they can, with archives. All three nodes of a cluster are confined to one core, and\n\
+             each cluster has its own core. The load generator is not confined. A federated pair has one user in each cluster.",
             &[],
         ),
         Part::Uploads => (

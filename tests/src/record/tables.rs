@@ -18,16 +18,19 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Login => &[Figure::LoginMs, Figure::KibEach],
         Part::Killed | Part::Failover => &[Figure::GapMs],
         Part::Builds => &[Figure::CpuUs, Figure::P50Ms],
-        Part::Archive | Part::Chatter | Part::Busy | Part::Feed | Part::Large => {
-            &[Figure::CpuUs, Figure::PerSecond]
-        }
+        Part::Archive
+        | Part::Federation
+        | Part::Chatter
+        | Part::Busy
+        | Part::Feed
+        | Part::Large => &[Figure::CpuUs, Figure::PerSecond],
         Part::Morning | Part::Conference | Part::Calls | Part::Resume => {
             &[Figure::CpuS, Figure::DoneS]
         }
         Part::Day => &[Figure::CpuS, Figure::PeakMib],
         Part::Sizing => &[Figure::NodePeakMib],
         Part::Idle => &[Figure::RestPercent],
-        Part::Uploads | Part::History | Part::Isolation => &[],
+        Part::Clusters | Part::Uploads | Part::History | Part::Isolation => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
     };
     let mut others = record.servers();

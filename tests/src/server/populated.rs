@@ -11,7 +11,7 @@ use super::{Kind, Server, bridges, printed};
 use crate::client::Clients;
 use crate::company::{Company, import};
 use crate::crowd::PASSWORD;
-use crate::peers::Peer;
+use crate::peers::{Link, Peer};
 use crate::population::{Population, backup};
 
 impl Server {
@@ -20,12 +20,12 @@ impl Server {
     /// # Errors
     /// If it is not installed, or does not start.
     pub async fn peer(peer: Peer, pairs: u8, archives: bool) -> Result<Self> {
-        Self::start_peer(peer, pairs.into(), archives, Population::USUAL, None).await
+        Self::start_peer(peer, pairs.into(), archives, Population::USUAL, None, None).await
     }
 
     /// Starts a peer with these users and one pair of bridges.
     pub(crate) async fn peer_with(peer: Peer, population: Population) -> Result<Self> {
-        let server = Self::start_peer(peer, 1, false, population, None).await?;
+        let server = Self::start_peer(peer, 1, false, population, None, None).await?;
         server.having(population)
     }
 
@@ -39,7 +39,7 @@ impl Server {
     /// Starts a peer with a company and the features for chat.
     pub(crate) async fn peer_of(peer: Peer, company: &Company) -> Result<Self> {
         let population = Population::new(company.people, 0);
-        let server = Self::start_peer(peer, 1, true, population, Some(company)).await?;
+        let server = Self::start_peer(peer, 1, true, population, Some(company), None).await?;
         server.having(population)
     }
 
@@ -60,15 +60,16 @@ impl Server {
         Ok(self)
     }
 
-    async fn start_peer(
+    pub(super) async fn start_peer(
         peer: Peer,
         pairs: usize,
         archives: bool,
         population: Population,
         company: Option<&Company>,
+        link: Option<&Link<'_>>,
     ) -> Result<Self> {
         let running = peer
-            .start(&bridges(pairs), archives, population, company)
+            .start(&bridges(pairs), archives, population, company, link)
             .await?;
         let version = |package| {
             printed(Command::new("dpkg-query").args(["-Wf", "${Package} ${Version}", package]))
@@ -77,6 +78,7 @@ impl Server {
             name: peer.name().to_owned(),
             version: peer.package().map(version).unwrap_or_default(),
             nodes: running.ports(),
+            partner: None,
             pairs,
             ca: running.ca.clone(),
             clients: OnceCell::new(),

@@ -47,6 +47,8 @@ pub struct Plan {
     pub spares: Vec<String>,
     /// Changes each node's configuration before it is written.
     pub tune: Arc<dyn Fn(&mut Config) + Send + Sync>,
+    /// The sections of a node's file that [`Config`] does not have, as TOML.
+    pub sections: fn(&Site) -> String,
 }
 
 impl Plan {
@@ -62,6 +64,7 @@ impl Plan {
             bridges: names(&["cb1", "cb2", "cb3"]),
             spares: names(&["spare1", "spare2"]),
             tune: Arc::new(|_| ()),
+            sections: |_| String::new(),
         }
     }
 }

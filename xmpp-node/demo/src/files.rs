@@ -142,7 +142,7 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
     })
 }
 
-pub(super) fn write_config(config: &Config, path: &Path) -> Result<(), DemoError> {
+pub(super) fn write_config(config: &Config, sections: &str, path: &Path) -> Result<(), DemoError> {
     let failed = |error| DemoError::System(format!("{}: {error}", path.display()));
     let mut all = toml::Table::try_from(config).map_err(failed)?;
     // A node would take the key for a time that somebody has set, which also holds after a node has failed.
@@ -157,7 +157,7 @@ pub(super) fn write_config(config: &Config, path: &Path) -> Result<(), DemoError
     {
         timing.remove("idle_timeout");
     }
-    write_private(path, &toml::to_string(&all).map_err(failed)?)
+    write_private(path, &(toml::to_string(&all).map_err(failed)? + sections))
 }
 
 #[cfg(test)]
@@ -176,7 +176,7 @@ mod tests {
         for (index, site) in sites.iter().enumerate() {
             let seeds: Vec<&Site> = sites.iter().take(index.min(1)).collect();
             let written = config(site, &seeds, &pki).expect("addresses are addresses");
-            write_config(&written, &site.config).expect("the directory is ours");
+            write_config(&written, "", &site.config).expect("the directory is ours");
             let settings = Settings::load(&site.config).expect("the node takes it");
             assert_eq!(settings.name, site.name);
             assert_eq!(settings.listen.socket, site.socket);

@@ -82,6 +82,17 @@ impl Pki {
         self.write("component", &issued)
     }
 
+    /// Issues a certificate for a further domain by the public CA, and returns it and its key in PEM.
+    ///
+    /// # Errors
+    /// [`DemoError::Certificate`].
+    pub fn issue_domain(&self, name: &str) -> Result<[String; 2], DemoError> {
+        let issued = self
+            .public
+            .issue_server(&[name.to_owned()], &[], Timestamp::now(), DAYS)?;
+        Ok([issued.certificate, issued.key])
+    }
+
     fn issue_internal(&self, name: &str, identity: &PeerIdentity) -> Result<PeerFiles, DemoError> {
         let issued = self.internal.issue_role(identity, Timestamp::now(), DAYS)?;
         self.write(name, &issued)?;

@@ -44,7 +44,7 @@ impl Cluster {
         };
         let mut config = files::config(site, &others, &self.pki)?;
         (self.plan.tune)(&mut config);
-        files::write_config(&config, &site.config)?;
+        files::write_config(&config, &(self.plan.sections)(site), &site.config)?;
         let binary = lock(&self.binaries[node]).clone();
         let process = Process::spawn(&site.name, &binary, &site.config, &site.log)?;
         *lock(&self.processes[node]) = Some(Arc::new(process));
