@@ -1,4 +1,4 @@
-//! Counts what a source has at domains that the cluster cannot reach, because it has no federation.
+//! Counts what a source has at other servers, which the cluster reaches only through federation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,7 +63,7 @@ impl OtherServers {
         match lines.collect::<String>() {
             lines if lines.is_empty() => lines,
             lines => format!(
-                "\nAt other servers, which this cluster cannot reach because it has no federation:\n{lines}"
+                "\nAt other servers, which this cluster reaches only with federation (`xmpp federation enable`):\n{lines}"
             ),
         }
     }

@@ -23,6 +23,10 @@ pub(crate) enum Event<'a> {
     InitialPresence(SessionId),
     /// The capabilities of a client now ask for notifications from these additional nodes.
     Interested(SessionId, &'a BTreeSet<String>),
+    /// The same for a client at another server, as its presence has told this user.
+    RemoteInterested(BareJid<'a>, &'a Jid, &'a BTreeSet<String>),
+    /// A request of the server's own has not reached another server. The second stanza is the error that answers it.
+    Undelivered(&'a RoutedStanza, &'a RoutedStanza),
     /// The roster or the blocklist of a user changes who may see that user.
     AccessChanged(BareJid<'a>, Access<'a>),
     /// The presence for such a change was sent. Other stanzas follow it.

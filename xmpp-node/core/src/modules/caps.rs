@@ -1,28 +1,30 @@
 //! The capabilities of clients (XEP-0115), as far as PEP needs them: a feature `node+notify` is an *interest* in the events of that node.
 //!
 //! A presence names a hash. If the table lacks it, the server asks the client. An answer that has this hash serves all clients with the
-//! same one; any other answer serves only the client that gave it.
+//! same one; any other answer serves only the client that gave it. `remote` does the same for contacts at other servers.
 //!
 //! # Bounds
 //! The interests of a client take at most [`INTEREST_BYTES`]. Beyond [`REMEMBERED`] entries, the table keeps only those in use.
 
+mod remote;
+mod verification;
+
 use std::collections::BTreeSet;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, SHA512, digest};
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::remote::remote_clients;
+use self::verification::{has_hash, verification};
 use super::presence;
-use crate::module::{Envelope, Event, Fact, Module, NoCommand, Outcome, Stored};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Access, Envelope, Event, Fact, Module, NoCommand, Outcome, Stored};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Held, Level, Party, Priority, Router,
     SessionId, Shared, checksum,
 };
 use crate::stanza::{Kind, RoutedStanza};
-use crate::tag::Child;
-use crate::xml::element;
+use crate::xml::{Xml, element};
 
 const REMEMBERED: usize = 1024;
 /// Enough for 150 nodes. Clients ask for about 15.
@@ -145,7 +147,7 @@ impl Module for Capabilities {
     const HAS_BUDGET: bool = true;
 
     type State = Table;
-    type User = ();
+    type User = remote::Contacts;
     type Session = Client;
     type Command = NoCommand;
 
@@ -162,21 +164,56 @@ impl Module for Capabilities {
         }
     }
 
+    fn inbound(
+        cx: &mut Effects<'_>,
+        envelope: &Envelope<'_>,
+        to: &Jid,
+        user: BareJid<'_>,
+    ) -> Option<Outcome> {
+        let stanza = envelope.stanza;
+        match stanza.kind {
+            _ if !envelope.origin.is_route() => None,
+            Kind::Presence => {
+                remote::see_presence(cx, user, stanza);
+                None
+            }
+            Kind::Iq if !stanza.answerable && to.is_bare() => remote::take_answer(cx, user, stanza),
+            Kind::Iq | Kind::Message => None,
+        }
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, contacts: remote::Contacts) {
+        remote::release(cx, &contacts);
+    }
+
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         if let Event::Unavailable(session, _) = event
             && let Some(keys) = cx.change_session(THIS, session, |it| it.0.take()).flatten()
             && let Some(held) = keys.held
         {
             cx.change_state(THIS, |it| it.release(&held));
+        } else if let Event::AccessChanged(user, Access::Revoked(_)) = event {
+            remote::forget_former_contacts(cx, user);
+        } else if let Event::InitialPresence(session) = event
+            && let Some(client) = cx.jid_of(session)
+            && let Some(user) = client.entity()
+        {
+            remote::forget_former_contacts(cx, user);
         }
     }
 }
 
 /// The nodes whose events a client wants.
 pub(super) fn interests(router: &Router, session: SessionId) -> &BTreeSet<String> {
+    interests_of_key(
+        router,
+        keys(router, session).and_then(|it| it.held.as_deref()),
+    )
+}
+
+fn interests_of_key<'a>(router: &'a Router, key: Option<&str>) -> &'a BTreeSet<String> {
     static NONE: BTreeSet<String> = BTreeSet::new();
-    let entry =
-        keys(router, session).and_then(|it| router.state(THIS).entries.get(it.held.as_ref()?));
+    let entry = key.and_then(|it| router.state(THIS).entries.get(it));
     entry.map_or(&NONE, |it| &it.interests)
 }
 
@@ -200,10 +237,8 @@ fn see_presence(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza)
     if presence::availability(cx, session).is_none() {
         cx.emit(Event::InitialPresence(session));
     }
-    let named = stanza.children().find(|it| it.is("c", ns::CAPABILITIES))?;
-    let (node, hash) = (named.value("node")?, named.value("ver")?);
-    let key = format!("{} {hash}", named.value("hash").unwrap_or_default());
-    if key.len() > KEY_BYTES || keys(cx, session).is_some_and(|it| it.named == key) {
+    let (key, query) = read_presence(stanza)?;
+    if keys(cx, session).is_some_and(|it| it.named == key) {
         return None;
     }
     let is_known = cx.state(THIS).entries.contains_key(&key);
@@ -215,21 +250,44 @@ fn see_presence(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza)
         adopt(cx, session, &key, BTreeSet::new());
     } else {
         let client = cx.jid_of(session)?;
-        let query = element("query")
-            .ns(ns::DISCO_INFO)
-            .attr("node", format_args!("{node}#{hash}"));
         let attributes = [
             ("from", client.domain()),
             ("to", client.as_str()),
             ("id", &format!("{ID}{key}")),
             ("type", "get"),
         ];
-        cx.send(
-            session,
-            RoutedStanza::made(Kind::Iq, &attributes, &query.empty()),
-        );
+        cx.send(session, RoutedStanza::made(Kind::Iq, &attributes, &query));
     }
     Some(())
+}
+
+/// The key that a presence names, and the query for its capabilities.
+fn read_presence(presence: &RoutedStanza) -> Option<(String, Xml)> {
+    let named = presence
+        .children()
+        .find(|it| it.is("c", ns::CAPABILITIES))?;
+    let (node, hash) = (named.value("node")?, named.value("ver")?);
+    let key = format!("{} {hash}", named.value("hash").unwrap_or_default());
+    let query = element("query")
+        .ns(ns::DISCO_INFO)
+        .attr("node", format_args!("{node}#{hash}"));
+    (key.len() <= KEY_BYTES && presence.bytes.len() <= presence::PRESENCE_BYTES)
+        .then(|| (key, query.empty()))
+}
+
+/// The verification string and the interests of a result.
+fn read_answer(answer: &RoutedStanza) -> Option<(String, BTreeSet<String>)> {
+    let query = answer.children().find(|it| it.is("query", ns::DISCO_INFO));
+    let query = query.filter(|_| answer.stanza_type().as_deref() == Some("result"))?;
+    // Different answers can have one verification string. The interests follow from that string alone, so no answer can mislead others.
+    let (text, mut bytes) = (verification(&query), 0);
+    let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
+    let fits = |name: &&str| {
+        bytes += name.len() as u64 + OVERHEAD;
+        bytes <= INTEREST_BYTES
+    };
+    let interests = names.take_while(fits).map(String::from).collect();
+    Some((text, interests))
 }
 
 fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) -> Option<Outcome> {
@@ -240,18 +298,9 @@ fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) 
     cx.change_session(THIS, session, |it| {
         it.0.get_or_insert_default().is_asked = false
     });
-    let query = stanza.children().find(|it| it.is("query", ns::DISCO_INFO));
-    let Some(query) = query.filter(|_| stanza.stanza_type().as_deref() == Some("result")) else {
+    let Some((text, interests)) = read_answer(stanza) else {
         return Some(Outcome::Handled);
     };
-    // Different answers can have one verification string. The interests follow from that string alone, so no answer can mislead others.
-    let (text, mut bytes) = (verification(&query), 0);
-    let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
-    let fits = |name: &&str| {
-        bytes += name.len() as u64 + OVERHEAD;
-        bytes <= INTEREST_BYTES
-    };
-    let interests: BTreeSet<String> = names.take_while(fits).map(String::from).collect();
     let key = if has_hash(&text, &key) {
         key
     } else {
@@ -297,75 +346,4 @@ fn adopt(cx: &mut Effects<'_>, session: SessionId, key: &str, if_unknown: BTreeS
     if !added.is_empty() {
         cx.emit(Event::Interested(session, &added));
     }
-}
-
-fn has_hash(text: &str, key: &str) -> bool {
-    let (function, hash) = match key.split_once(' ') {
-        Some(("sha-1", hash)) => (&SHA1_FOR_LEGACY_USE_ONLY, hash),
-        Some(("sha-256", hash)) => (&SHA256, hash),
-        Some(("sha-512", hash)) => (&SHA512, hash),
-        _ => return false,
-    };
-    BASE64_STANDARD.encode(digest(function, text.as_bytes())) == hash
-}
-
-/// The verification string of an answer (XEP-0115, 5.1).
-fn verification(query: &Child<'_>) -> String {
-    let (mut identities, mut features, mut forms) = (Vec::new(), Vec::new(), Vec::new());
-    for child in query.children() {
-        let value = |name| child.value(name).unwrap_or_default().into_owned();
-        match child.name {
-            "identity" => identities.push([
-                value("category"),
-                value("type"),
-                language(&child),
-                value("name"),
-            ]),
-            "feature" => features.push(value("var")),
-            "x" => forms.extend(form_words(&child)),
-            _ => {}
-        }
-    }
-    identities.sort();
-    features.sort();
-    forms.sort();
-    let words = identities
-        .iter()
-        .map(|it| it.join("/"))
-        .chain(features)
-        .chain(forms.concat());
-    words.map(|it| it + "<").collect()
-}
-
-fn language(identity: &Child<'_>) -> String {
-    let tag = crate::tag::TagReader::new(crate::tag::first_tag(identity.whole)).ok();
-    let found = tag.and_then(|it| it.find(|name| (name.prefix, name.local) == ("xml", "lang")));
-    found.map(|it| it.value().into_owned()).unwrap_or_default()
-}
-
-/// The type of a form, and then each field with its values; `None` if it has no type.
-fn form_words(form: &Child<'_>) -> Option<Vec<String>> {
-    let fields = form
-        .children()
-        .filter(|it| it.name == "field")
-        .map(|field| {
-            let mut values: Vec<String> = field
-                .children()
-                .filter(|it| it.name == "value")
-                .map(|it| it.text())
-                .collect();
-            values.sort();
-            let var = field.value("var").unwrap_or_default().into_owned();
-            (var != "FORM_TYPE", var, values)
-        });
-    let mut fields: Vec<_> = fields.collect();
-    fields.sort();
-    fields.first().filter(|(is_other, ..)| !is_other)?;
-    Some(
-        fields
-            .into_iter()
-            .flat_map(|(_, var, values)| [var].into_iter().chain(values))
-            .skip(1)
-            .collect(),
-    )
 }

@@ -60,11 +60,13 @@ impl Module for Discovery {
                     .services()
                     .filter(|it| !super::erasure::is_suspended(cx, it));
                 let is_below = |it: &&str| cx.domain_above(it) == iq.domain;
+                let is_local = !cx.is_route(iq.sender);
                 query.children(
                     services
                         .filter(is_below)
                         .chain(added.iter().map(String::as_str))
                         .chain(bridges.map(|(domain, _)| domain).filter(is_below))
+                        .filter(|it| is_local || super::federation::policy(cx, it).is_some())
                         .take(MAX_ITEMS)
                         .map(|jid| element("item").attr("jid", jid).empty()),
                 )

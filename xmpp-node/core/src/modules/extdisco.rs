@@ -2,6 +2,7 @@
 //!
 //! Only the sender's node has their secrets and a clock, so it writes the answer into the request: see `stanza::extdisco`.
 
+use crate::error::StanzaCondition;
 use crate::module::{Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level};
@@ -31,6 +32,10 @@ impl Module for ExternalServices {
             .children()
             .next()
             .filter(|_| ns::RELAYS.contains(&namespace))?;
+        if cx.is_route(iq.sender) {
+            let text = "Only local users can use the relays of this server";
+            return Some(Outcome::Explained(StanzaCondition::Forbidden, text));
+        }
         if cx.level() >= Level::V0_3 && answer.is_plain("credentials") {
             return iq.not_found();
         }

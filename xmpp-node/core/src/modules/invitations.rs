@@ -173,7 +173,7 @@ impl Module for Invitations {
     type Session = ();
     type Command = Command;
 
-    /// The roster handles a request between two users in its own `outbound`, so `inbound` sees only those of bridges.
+    /// The roster handles a request between two users in its own `outbound`, so `inbound` sees only those of bridges and other servers.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         if envelope.origin.is_client() {
             preapprove(cx, envelope.stanza);

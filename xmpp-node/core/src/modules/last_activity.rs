@@ -1,6 +1,6 @@
 //! Last activity (XEP-0012): when a user was last available, and with which status the user left.
 //!
-//! Only those who may see the presence of a user may ask. A domain answers anybody with the uptime of the sender's node: see `stanza::uptime`.
+//! Only those who may see the presence of a user may ask. A domain answers local senders with the uptime of the sender's node: see `stanza::uptime`.
 
 use serde::{Deserialize, Serialize};
 
@@ -93,7 +93,7 @@ impl Module for LastActivity {
         };
         let seconds = iq.stanza.payload_attribute("seconds");
         let seconds: u64 = seconds
-            .filter(|_| cx.level() >= Level::V0_4)?
+            .filter(|_| cx.level() >= Level::V0_4 && !cx.is_route(iq.sender))?
             .parse()
             .ok()?;
         iq.result(&element("query").ns(NS).attr("seconds", seconds).empty())

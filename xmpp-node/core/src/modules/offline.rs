@@ -15,7 +15,7 @@ pub use self::removal::{Command, next_return};
 pub(super) use self::rename::readdressed;
 pub(super) use self::storage::delete;
 use super::store::{self, Owners};
-use super::{carbons, offload, presence};
+use super::{carbons, offload, presence, strangers};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Outcome};
@@ -140,19 +140,22 @@ pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedSta
         Policy::Discard => return Outcome::Discarded,
     }
     if !offload::is_on(cx) {
-        let message = carbons::as_delivered(cx, message.clone());
-        return cx.store(user, message);
+        return queue(cx, user, message);
     }
     // The sender is charged for the row in the archive.
     let is_archived = is_archived(message, user);
-    let message = carbons::as_delivered(cx, message.clone());
     let bytes = message.bytes.len() as u64;
     let outcome = match is_archived {
-        true => cx.store(user, message),
-        false => store::within_quota(cx, bytes, |cx| cx.store(user, message)),
+        true => queue(cx, user, message),
+        false => store::within_quota(cx, bytes, |cx| queue(cx, user, message)),
     };
     storage::schedule(cx, user);
     outcome
+}
+
+fn queue(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
+    let stored = carbons::as_delivered(cx, message.clone());
+    strangers::within_share(cx, user, message, |cx| cx.store(user, stored))
 }
 
 /// Whether the archive of a user has a message. Nodes remove the ids that senders write in the name of a user.
@@ -174,9 +177,9 @@ pub(super) fn hold(cx: &mut Effects<'_>, to: SessionId, message: &RoutedStanza) 
     if earlier == 0 || Policy::of_type(message) != Policy::Store || recipient(cx, user).is_none() {
         return None;
     }
-    let (client, message) = (client.clone(), carbons::as_delivered(cx, message.clone()));
+    let client = client.clone();
     let (user, position) = (client.entity()?, cx.position());
-    let outcome = cx.store(user, message);
+    let outcome = queue(cx, user, message);
     if matches!(outcome, Outcome::Queued) {
         cx.change_user(THIS, user, |it| it.hold(position, to));
     }

@@ -44,8 +44,11 @@ mod wording;
 
 use serde::{Deserialize, Serialize};
 
+use self::config::SendLast;
 use self::directory::{Directory, Node};
-use self::notifications::{send_last_items, send_subscribed_items, show_to_contact};
+use self::notifications::{
+    send_last_items, send_subscribed_items, show_to_contact, show_to_remote,
+};
 use self::refusal::PepError;
 use self::vcard::VCARD;
 use super::private_xml;
@@ -177,6 +180,9 @@ impl Module for Pep {
             Event::Room(room, event) => rooms::follow(cx, room, event),
             Event::InitialPresence(session) => send_subscribed_items(cx, session),
             Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
+            Event::RemoteInterested(owner, client, nodes) => {
+                show_to_remote(cx, owner, client, nodes, SendLast::OnPresence);
+            }
             Event::AccessAnnounced(user, Access::Granted(to)) => show_to_contact(cx, user, to),
             _ => {}
         }

@@ -7,16 +7,18 @@
 //! | sends presence to a JID (directed presence) | that JID; it also gets unavailable presence when the client goes |
 //! | sends unavailable presence, or its session ends | subscribed contacts, the other clients of the user, and JIDs that got directed presence; also the client itself if it said so |
 //!
-//! A session that waits to be resumed keeps its presence. The server asks bridges for the presence
-//! of contacts by probes, and bridges may ask for the presence of users in the same way.
+//! A session that waits to be resumed keeps its presence. The server asks bridges and other servers for the presence
+//! of contacts by probes, and they may ask for the presence of users in the same way.
 //!
 //! # Bounds
 //! [`PRESENCE_BYTES`] of a stored presence, and [`DIRECTED`] JIDs of directed presence a
 //! session, or [`DIRECTED_BY_ANONYMOUS`] if its user is anonymous. If the budget is used up,
 //! only the fact that the client is available is stored.
 
+mod directed;
 mod state;
 
+pub(super) use self::directed::{directed_by, directed_to};
 pub(super) use self::state::Availability;
 use self::state::State;
 use super::{blocking, roster};
@@ -54,14 +56,14 @@ impl Module for Presence {
         }
         let client = cx.jid_of(sender)?;
         match stanza.to() {
-            Some(to) => direct(cx, (sender, &client), &to, stanza)
+            Some(to) => directed::record(cx, (sender, &client), &to, stanza)
                 .err()
                 .map(Outcome::Error),
             None => Some(update(cx, (sender, &client), stanza)),
         }
     }
 
-    /// Answers the probe of a bridge.
+    /// Answers the probe of a bridge or another server.
     fn inbound(
         cx: &mut Effects<'_>,
         envelope: &Envelope<'_>,
@@ -131,7 +133,7 @@ pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
-/// bridge. Only subscriptions pass between a user and a JID that the user has blocked.
+/// bridge or another server. Only subscriptions pass between a user and a JID that the user has blocked.
 pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     if blocking::is_used(cx)
         && roster::Subscription::of(stanza).is_none()
@@ -219,43 +221,6 @@ fn exchange_with(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) 
     }
 }
 
-/// Records a directed presence (RFC 6121, 4.6), which is then routed like other stanzas.
-fn direct(
-    cx: &mut Effects<'_>,
-    (session, client): Client<'_>,
-    to: &str,
-    stanza: &RoutedStanza,
-) -> Result<(), StanzaCondition> {
-    let Some((user, state)) = client.entity().zip(cx.session_state(THIS, session)) else {
-        return Ok(());
-    };
-    let most = if cx.is_anonymous(user) {
-        DIRECTED_BY_ANONYMOUS
-    } else {
-        DIRECTED
-    };
-    // While the client itself is not available, only JIDs that got directed presence are told when it goes (RFC 6121, 4.6.3).
-    let bare = to.split('/').next().unwrap_or_default();
-    let covered = state.availability.is_some() && roster::is_subscribed(cx, bare, user);
-    match stanza.stanza_type().as_deref() {
-        None if covered || state.directed.contains_key(to) => {}
-        None if state.directed.len() >= most => {
-            return Err(cx.exceeds(
-                "This client has sent directed presence to the maximum number of recipients",
-            ));
-        }
-        None => {
-            cx.claim_for(THIS, user, 1)?;
-            cx.change_session(THIS, session, |it| it.directed.insert(to.to_owned(), ()));
-        }
-        Some("unavailable") => drop(cx.change_session(THIS, session, |it| it.directed.remove(to))),
-        Some("error") => {}
-        // Probes are sent by servers, not by clients (RFC 6121, 4.3).
-        Some(_) => return Err(StanzaCondition::BadRequest),
-    }
-    Ok(())
-}
-
 /// Handles a presence without `to`, by which a client says whether it is available.
 fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedStanza) -> Outcome {
     let (full, was_available) = (client.as_str(), availability(cx, session).is_some());
@@ -336,13 +301,14 @@ fn catch_up(cx: &mut Effects<'_>, (session, client): Client<'_>) {
     for contact in roster::contacts(cx, user, |_, it| it.to) {
         probe(cx, &contact, (session, client));
     }
+    roster::repeat_requests(cx, user);
     for request in roster::pending_requests(cx, user) {
         cx.send(session, request);
     }
     send_all(cx, user, (session, client), Some(session));
 }
 
-/// Sends the presence of a contact to a client. A bridge is asked for it.
+/// Sends the presence of a contact to a client. A bridge or another server is asked for it.
 fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
     let own = client.bare_str();
     match cx.local_user(contact) {

@@ -1,4 +1,4 @@
-//! Push notifications (XEP-0357) to an app server that is a bridge. The text and the sender of a message are in a notification only if
+//! Push notifications (XEP-0357) to an app server at a bridge or another server. The text and the sender of a message are in a notification only if
 //! the device has registered a key for them.
 //!
 //! | The device that has registered | The app server is notified of a message | and of a call |
@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use self::extensions::Extensions;
 use self::registration::Registration;
+use super::federation;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
@@ -132,17 +133,7 @@ impl Module for Push {
         {
             return None;
         }
-        let (user, registration) = find(cx, registration::number_in(&stanza.id()?)?)?;
-        let from = Jid::from_normalized(&stanza.from()?).ok()?;
-        if from.domain() != registration.service.domain() {
-            return None;
-        }
-        let (user, number) = (user.entity()?, registration.number);
-        match cx.level() >= Level::V0_4 {
-            true => answers::take(cx, user, number, stanza),
-            false => legacy::take_answer(cx, user, number, stanza),
-        }
-        Some(Outcome::Handled)
+        answers::take_answer(cx, stanza).map(|()| Outcome::Handled)
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
@@ -170,6 +161,11 @@ impl Module for Push {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Undelivered(_, error) = event
+            && error.kind == Kind::Iq
+        {
+            answers::take_undelivered(cx, error);
+        }
         let now = cx.now();
         while matches!(event, Event::Tick)
             && let Some((time, number)) = cx.state(THIS).due.first().copied()
@@ -268,9 +264,7 @@ fn enable(
     if iq.stanza.bytes.len() > if is_current { BYTES } else { LEVEL_5_BYTES } {
         return Err(StanzaCondition::NotAcceptable);
     }
-    // There is no federation, so the app server of a public app cannot be reached.
-    cx.bridge(new.service.domain())
-        .ok_or(StanzaCondition::RemoteServerNotFound)?;
+    check_reachable(cx, user, &new.service)?;
     let is_same = |old: &Registration| old.service == new.service && old.node == new.node;
     let old = of(cx, user).iter().find(|it| is_same(it));
     let growth = new.size().saturating_sub(old.map_or(0, Registration::size));
@@ -289,6 +283,23 @@ fn enable(
     });
     cx.change_user(THIS, user, |all| all.0.push(new));
     Ok(())
+}
+
+/// Checks that notifications can be sent to an app server.
+fn check_reachable(
+    router: &Router,
+    user: BareJid<'_>,
+    service: &Jid,
+) -> Result<(), StanzaCondition> {
+    let (local, domain) = (user.domain(), service.domain());
+    if !router.is_remote(domain) {
+        let bridge = router.bridge(domain).map(drop);
+        return bridge.ok_or(StanzaCondition::RemoteServerNotFound);
+    }
+    let is_for_push = federation::access(router, local, domain) == federation::Access::Push
+        && service.as_str() == domain;
+    let refusal = federation::refusal(router, local, domain).filter(|_| !is_for_push);
+    refusal.map_or(Ok(()), |(condition, _)| Err(condition))
 }
 
 fn disable(

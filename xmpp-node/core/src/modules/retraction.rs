@@ -10,6 +10,7 @@
 //! | `search` | the queries for these messages, and their tombstones |
 //!
 //! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it can have [`GUARANTEED`].
+//! Another server has a quarter of that share, within the first half of all, and its guarantee ends at [`MAX_PENDING`].
 
 mod matching;
 mod search;
@@ -172,6 +173,10 @@ impl Module for Retractions {
 fn has_space(cx: &Effects<'_>) -> bool {
     let (pending, sender) = (&cx.state(THIS).pending, checksum(cx.payer().name()));
     let own = pending.values().filter(|it| it.sender == sender).count();
+    if cx.sender().is_some_and(|it| cx.is_route(it)) {
+        return own < MAX_OF_SENDER / 4 && pending.len() < MAX_PENDING / 2
+            || own < GUARANTEED && pending.len() < MAX_PENDING;
+    }
     own < GUARANTEED || own < MAX_OF_SENDER && pending.len() < MAX_PENDING
 }
 

@@ -1,6 +1,6 @@
 //! Rosters and presence subscriptions (RFC 6121, 2 and 3).
 //!
-//! A contact is a user at the XMPP domain, or a JID at the domain of a bridge.
+//! A contact is a local user, or a JID at a bridge or at another server.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -11,12 +11,14 @@
 //! | `transfer` | imports and exports |
 //! | `rename` | items and subscriptions follow a renamed user |
 //! | `subscriptions` | users subscribe to the presence of others, and approve or cancel subscriptions |
+//! | `remote` | the bounds of requests from other servers, and the repetition of requests to them |
 //!
 //! If a change by the user would exceed a bound or the budget, the client gets `resource-constraint`. Subscription requests of others
 //! are ignored in that case.
 
 pub(crate) mod items;
 mod packed;
+mod remote;
 mod rename;
 mod requests;
 mod subscriptions;
@@ -26,6 +28,7 @@ pub(crate) mod versions;
 pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 use self::packed::Flags;
+pub(super) use self::remote::repeat_requests;
 pub(super) use self::subscriptions::pending_requests;
 pub(super) use self::transfer::{export, import, replace};
 use super::shared_roster;
@@ -59,7 +62,11 @@ impl Module for Rosters {
         let client = cx.jid_of(envelope.sender)?;
         let to = Jid::from_normalized(&envelope.stanza.to()?).ok()?;
         let sent = subscriptions::send(cx, client.entity()?, &to, what, envelope.stanza);
-        Some(sent.map_or_else(Outcome::Error, |()| Outcome::Handled))
+        Some(match sent {
+            Ok(()) => Outcome::Handled,
+            Err((condition, Some(text))) => Outcome::Explained(condition, text),
+            Err((condition, None)) => Outcome::Error(condition),
+        })
     }
 
     fn inbound(
@@ -106,6 +113,8 @@ impl Module for Rosters {
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         if let Event::Renamed(owner, renames) = event {
             rename::move_items(cx, owner, renames);
+        } else if let Event::Undelivered(request, error) = event {
+            remote::report_failure(cx, request, error);
         } else if let Event::Regrouped(one, other, changes_access) = event {
             let both = [(one, other.as_str()), (other, one.as_str())];
             for (user, contact) in both {
@@ -162,6 +171,7 @@ pub(super) fn send_as(
 ) -> Result<(), StanzaCondition> {
     let stanza = presence_of(what.as_str(), user.as_str(), contact.as_str());
     subscriptions::send(cx, user, &contact.to_jid(), what, &stanza)
+        .map_err(|(condition, _)| condition)
 }
 
 /// Whether the owner of the bare JID `contact` may see the presence of a user.
@@ -170,6 +180,14 @@ pub(super) fn is_subscribed(router: &Router, contact: &str, user: BareJid<'_>) -
         .user_state(THIS, user)
         .and_then(|it| it.flags(contact));
     stored.is_some_and(|it| it.from) || shared_roster::are_colleagues(router, user, contact)
+}
+
+/// Whether the roster of a user has a subscription with a bare JID, in either direction.
+pub(super) fn has_subscription(router: &Router, user: BareJid<'_>, contact: &str) -> bool {
+    let stored = router
+        .user_state(THIS, user)
+        .and_then(|it| it.flags(contact));
+    stored.is_some_and(|it| it.to || it.from)
 }
 
 /// Whether a bare JID is in the roster of a user.

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{push, roster};
+use super::{presence, push, roster};
 use crate::jid::BareJid;
 use crate::module::{Event, Module, Stored};
 use crate::ns;
@@ -238,7 +238,7 @@ pub(crate) fn admit(cx: &mut Effects<'_>, id: SessionId, item: &Item) -> bool {
         return true;
     };
     let user = session.name.entity();
-    let Some(user) = user.filter(|user| is_from_stranger(cx, *user, item)) else {
+    let Some(user) = user.filter(|user| is_from_stranger(cx, (id, *user), item)) else {
         return true;
     };
     let ((stanzas, bytes), limits) = (sleeper.of_strangers, session.queue_limits(&cx.limits()));
@@ -288,7 +288,7 @@ fn bare_of(jid: &str) -> &str {
 }
 
 /// Whether the [`sender`] of an item is outside the user's roster, server and rooms.
-fn is_from_stranger(router: &Router, user: BareJid<'_>, item: &Item) -> bool {
+fn is_from_stranger(router: &Router, (id, user): (SessionId, BareJid<'_>), item: &Item) -> bool {
     let (stanza, from) = (&item.stanza, sender(user, item));
     let Some(bare) = from.as_deref().map(bare_of) else {
         return false;
@@ -300,8 +300,10 @@ fn is_from_stranger(router: &Router, user: BareJid<'_>, item: &Item) -> bool {
     } else if router.is_service(domain) {
         !item.original && kind.as_deref() != Some("chat")
     } else {
-        // The rooms of a bridge.
-        stanza.kind == Kind::Presence || kind.as_deref() == Some("groupchat")
+        // The rooms of a bridge, and those of another server that the client has joined.
+        (stanza.kind == Kind::Presence || kind.as_deref() == Some("groupchat"))
+            && (!router.is_remote(domain)
+                || presence::directed_by(router, id, bare).next().is_some())
     };
     !is_trusted && !roster::is_listed(router, user, bare)
 }

@@ -25,6 +25,7 @@ mod pep;
 mod push;
 mod recovery;
 mod remote;
+mod remote_contacts;
 mod renames;
 mod rooms;
 mod routing;

@@ -1,7 +1,7 @@
 //! Events, and last items (XEP-0163, 4.3).
 //!
 //! An event goes to the clients of the owner and of subscribed contacts whose capabilities ask for the node, and to JIDs with an explicit
-//! subscription. Each must have access at that moment. All clients share one text of an event, as occupants do that of a message.
+//! subscription. Each must have access at that moment. All local clients share one text of an event, as occupants do that of a message.
 
 use std::collections::BTreeSet;
 
@@ -82,7 +82,7 @@ pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event
         .filter_map(|it| BareJid::of(it))
         .chain([owner]);
     let mut sessions: BTreeSet<SessionId> = users.flat_map(|it| interested(cx, it, name)).collect();
-    let mut at_bridges = Vec::new();
+    let mut elsewhere = Vec::new();
     for jid in node
         .subscribers
         .iter()
@@ -91,13 +91,23 @@ pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event
         if cx.is_local(jid.domain()) {
             sessions.extend(clients_at(cx, &jid));
         } else if may_read(cx, owner, node, jid.as_str()) {
-            at_bridges.push(jid);
+            elsewhere.push(jid);
         }
     }
+    let remote = contacts.iter().flat_map(|contact| {
+        let clients = caps::remote_clients(cx, owner, contact);
+        clients.filter(move |(client, interests)| {
+            let is_covered = |it: &String| it == contact || it == *client;
+            interests.contains(name)
+                && !node.subscribers.iter().any(is_covered)
+                && may_read(cx, owner, node, client)
+        })
+    });
+    elsewhere.extend(remote.filter_map(|(client, _)| Jid::from_normalized(client).ok()));
     sessions.retain(may_have);
     let event = element("event").ns(EVENT).child(event);
     send_to_clients(cx, owner, sessions, &event);
-    for jid in at_bridges {
+    for jid in elsewhere {
         let stanza = message(cx, owner.as_str(), Some(jid.as_str()), &event);
         cx.send_to(&jid, &stanza);
     }
@@ -239,6 +249,11 @@ pub(super) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact:
     let Some(contact) = BareJid::of(contact).filter(|_| is_on(cx)) else {
         return;
     };
+    let remote = caps::remote_clients(cx, owner, contact.as_str());
+    let remote = remote.filter_map(|(jid, it)| Some((Jid::from_normalized(jid).ok()?, it.clone())));
+    for (client, names) in remote.collect::<Vec<_>>() {
+        show_to_remote(cx, owner, &client, &names, SendLast::OnSubscription);
+    }
     for session in cx.sessions_of(contact) {
         let names = caps::interests(cx, session).clone();
         if let Some(client) = cx.jid_of(session) {
@@ -250,6 +265,26 @@ pub(super) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact:
                 |name, _| names.contains(name),
             );
         }
+    }
+}
+
+/// Sends the last items of these nodes to a client at another server, if it may see the owner's presence.
+pub(super) fn show_to_remote(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    client: &Jid,
+    names: &BTreeSet<String>,
+    occasion: SendLast,
+) {
+    // The addresses of a stanza select the route.
+    let sample = message(cx, owner.as_str(), Some(client.as_str()), &Xml::default());
+    if is_on(cx)
+        && roster::is_subscribed(cx, client.bare_str(), owner)
+        && let Some(route) = cx.session_of(client, &sample)
+    {
+        send_chosen(cx, (route, client), owner, occasion, |name, _| {
+            names.contains(name)
+        });
     }
 }
 

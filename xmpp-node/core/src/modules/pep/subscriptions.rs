@@ -1,6 +1,7 @@
 //! Explicit subscriptions (XEP-0060, 6.1, 6.2 and 8.8), and the affiliations member and outcast (8.9).
 //!
-//! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the user may store.
+//! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the user may store. Remote JIDs that
+//! are no contacts can fill half of that, and those of one domain have at most [`OF_DOMAIN`] subscriptions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use super::reading::send_last;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::muc;
+use crate::modules::{federation, muc, roster};
 use crate::router::{Effects, Party, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
@@ -21,6 +22,7 @@ use crate::xml::{Element, Xml, element};
 const SUBSCRIBER_BYTES: u64 = 256 << 10;
 /// Subscriptions of one bare JID and its resources to a node. A further one replaces the oldest, since resources come and go.
 const OF_ONE: usize = 8;
+const OF_DOMAIN: usize = 128;
 
 pub(super) fn subscribe(
     cx: &mut Effects<'_>,
@@ -37,7 +39,9 @@ pub(super) fn subscribe(
     let sends_last = node.config.notifies && node.config.send_last != SendLast::Never;
     if !node.subscribers.contains(&jid) {
         let size = entry_size(jid.len());
-        if directory(cx, owner).subscriber_bytes() + size > SUBSCRIBER_BYTES {
+        if directory(cx, owner).subscriber_bytes() + size > SUBSCRIBER_BYTES
+            || exceeds_remote_share(cx, request)
+        {
             return Err(PepError::full("this account has too many subscribers")
                 .with("too-many-subscriptions"));
         }
@@ -70,6 +74,24 @@ pub(super) fn subscribe(
     Ok(element("pubsub")
         .ns(PUBSUB)
         .child(subscription(&jid).attr("node", name).empty()))
+}
+
+/// Whether the sender is at another server, and its subscription would take space that contacts and local users need.
+fn exceeds_remote_share(router: &Router, request: &Request<'_>) -> bool {
+    let (owner, from) = (request.owner, request.from);
+    if !router.is_route(request.iq.sender) || roster::is_listed(router, owner, from.bare_str()) {
+        return false;
+    }
+    let (all, budget) = (directory(router, owner), router.budget(THIS));
+    let party = federation::party_name(from.domain());
+    let subscribers = all.nodes().flat_map(|(_, it)| &it.subscribers);
+    let of_domain = subscribers.filter(|it| {
+        let domain = bare(it).rsplit('@').next().unwrap_or_default();
+        router.is_remote(domain) && federation::party_name(domain) == party
+    });
+    all.subscriber_bytes() > SUBSCRIBER_BYTES / 2
+        || budget.used > budget.limit / 2
+        || of_domain.count() >= OF_DOMAIN
 }
 
 pub(super) fn unsubscribe(

@@ -6,14 +6,15 @@
 //! | `policy-violation` | the token is blocked for a while, and further requests extend that (fpush) | nothing is sent for [`PAUSE`]; counts |
 //! | type `wait`, or a condition of an unavailable server | a temporary error | retry |
 //! | any other | unknown: fpush answers `bad-request` both for a wrong module and for an outage at Apple | retry; counts |
+//! | this server's own | the notification has not reached another server | retry |
 //!
 //! A registration also ends after [`ERRORS`] counted errors in a row, if they have lasted for [`FAILURE_TIMEOUT`].
 
 use super::notifications::{connected, wait};
-use super::{ERRORS, change, find, remove};
-use crate::jid::BareJid;
+use super::{ERRORS, change, find, legacy, registration, remove};
+use crate::jid::{BareJid, Jid};
 use crate::ns;
-use crate::router::Effects;
+use crate::router::{Effects, Level, Router};
 use crate::stanza::RoutedStanza;
 
 /// The time before each retry of a notification, in milliseconds.
@@ -53,8 +54,32 @@ impl Failure {
     }
 }
 
+/// Acts on an answer, if it comes from the app server of the registration that its id names.
+pub(super) fn take_answer(cx: &mut Effects<'_>, stanza: &RoutedStanza) -> Option<()> {
+    let (user, number) = answered(cx, stanza)?;
+    match cx.level() >= Level::V0_4 {
+        true => take(cx, user.entity()?, number, stanza),
+        false => legacy::take_answer(cx, user.entity()?, number, stanza),
+    }
+    Some(())
+}
+
+/// The user and the number of the registration whose notification a stanza answers.
+fn answered(router: &Router, stanza: &RoutedStanza) -> Option<(Jid, u64)> {
+    let (user, registration) = find(router, registration::number_in(&stanza.id()?)?)?;
+    let from = Jid::from_normalized(&stanza.from()?).ok()?;
+    (from.domain() == registration.service.domain()).then_some((user, registration.number))
+}
+
+/// Takes this server's own error for a notification. It says nothing about the device, so it never ends a registration.
+pub(super) fn take_undelivered(cx: &mut Effects<'_>, error: &RoutedStanza) {
+    if let Some((_, number)) = answered(cx, error) {
+        retry(cx, number);
+    }
+}
+
 /// Takes the answer to a notification of this registration.
-pub(super) fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedStanza) {
+fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedStanza) {
     if answer.stanza_type().as_deref() != Some("error") {
         change(cx, number, |it| {
             let (is_idle, details) = (it.state.unconfirmed.is_none(), &mut it.state.details);

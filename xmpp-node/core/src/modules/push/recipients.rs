@@ -3,7 +3,8 @@
 //! | Message | Devices |
 //! |---|---|
 //! | to a user | all of that user |
-//! | `groupchat` from a room at a bridge | the addressed one |
+//! | `groupchat` from a room at a bridge or another server | the addressed one |
+//! | a private message from a room at another server | the addressed one, while it has a session |
 //! | in a local room | those in the room |
 //! | in a private group | also those of members that have no session, and all of each member who has no client in the room |
 //!
@@ -17,8 +18,8 @@ use super::notifications::arrive;
 use super::{INTERVAL, THIS, is_on, of};
 use crate::jid::{BareJid, Jid};
 use crate::module::Message;
-use crate::modules::blocking;
 use crate::modules::muc::{self, Affiliation, Room};
+use crate::modules::{blocking, presence};
 use crate::ns;
 use crate::router::{Effects, Router};
 use crate::stanza::RoutedStanza;
@@ -56,14 +57,30 @@ fn of_user(
     user: BareJid<'_>,
     (stanza, message): (&RoutedStanza, &Content),
 ) -> Vec<Recipient> {
-    if message.sender().0 == user.as_str() {
+    let (sender, nick) = message.sender();
+    let is_remote = router.is_remote(sender.rsplit('@').next().unwrap_or(sender));
+    // A remote room reflects what the user says, under a nick to which a client of the user has sent presence.
+    let is_reflected = is_remote
+        && message.is_groupchat
+        && presence::directed_to(router, user, sender).any(|it| it == message.from);
+    if sender == user.as_str() || is_reflected {
         return Vec::new();
     }
     let to = stanza.to().unwrap_or_default();
     let resource = to.split_once('/').map(|(_, it)| it);
+    let has_joined = || {
+        let session = router.account(user)?.sessions.get(resource?)?;
+        let mut places = presence::directed_by(router, *session, sender);
+        places.find(|it| it.contains('/'))
+    };
+    let is_private = is_remote
+        && nick.is_some()
+        && stanza.has_child("x", ns::MUC_USER)
+        && has_joined().is_some();
+    let is_for_one = message.is_groupchat || is_private;
     of(router, user)
         .iter()
-        .filter(|it| !message.is_groupchat || resource == Some(&it.resource))
+        .filter(|it| !is_for_one || resource == Some(&it.resource))
         .map(|it| (it.number, INTERVAL))
         .collect()
 }

@@ -20,6 +20,7 @@ pub(crate) struct Flags {
     pub(crate) pending_in: bool,
     pub(crate) approved: bool,
     pub(crate) has_groups: bool,
+    pub(crate) pending_out: bool,
 }
 
 #[expect(clippy::expect_used, reason = "only `new` creates the bytes")]
@@ -32,6 +33,7 @@ impl Packed {
             contact.pending_in,
             contact.approved,
             !contact.groups.is_empty(),
+            contact.pending_out,
         ];
         let flags = flags.iter().rfold(0, |bits, it| bits << 1 | u8::from(*it));
         let bytes = postcard::to_stdvec(&(flags, jid, contact)).expect("it can be encoded");
@@ -40,8 +42,15 @@ impl Packed {
     }
 
     pub(super) fn flags(&self) -> Flags {
-        let [listed, to, from, pending_in, approved, has_groups] =
-            std::array::from_fn(|bit| self.0[0] >> bit & 1 == 1);
+        let [
+            listed,
+            to,
+            from,
+            pending_in,
+            approved,
+            has_groups,
+            pending_out,
+        ] = std::array::from_fn(|bit| self.0[0] >> bit & 1 == 1);
         Flags {
             listed,
             to,
@@ -49,6 +58,7 @@ impl Packed {
             pending_in,
             approved,
             has_groups,
+            pending_out,
         }
     }
 

@@ -24,7 +24,7 @@ pub(super) fn tell_contacts(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid
     renames.insert(old, new);
     for (jid, mut contact) in roster.iter() {
         readdress_request(&mut contact, jid, new.as_str());
-        if Jid::from_normalized(jid).is_ok_and(|it| cx.bridge(it.domain()).is_some()) {
+        if Jid::from_normalized(jid).is_ok_and(|it| !cx.is_local(it.domain())) {
             subscribe_again(cx, (old, new), jid, &mut contact);
         }
         let is_subscribed = contact.from;
@@ -38,7 +38,7 @@ pub(super) fn tell_contacts(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid
     }
 }
 
-/// A bridge keeps its own side of a subscription. So the old JID cancels it, and the new one asks for it and approves it in advance.
+/// A bridge or another server keeps its own side of a subscription. So the old JID cancels it, and the new one asks for it and approves it in advance.
 fn subscribe_again(
     cx: &mut Effects<'_>,
     (old, new): (BareJid<'_>, BareJid<'_>),

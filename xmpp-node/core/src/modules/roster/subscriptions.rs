@@ -1,9 +1,9 @@
-//! Presence subscriptions between users, and between users and JIDs at bridges (RFC 6121, 3).
+//! Presence subscriptions between users, and between users and JIDs at bridges or other servers (RFC 6121, 3).
 //!
 //! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
 
 use super::items::{Contact, Effect, STRANGERS, Subscription};
-use super::{THIS, change_contact, check_space, versions};
+use super::{THIS, change_contact, check_space, remote, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Event, Fact};
@@ -11,24 +11,27 @@ use crate::modules::{blocking, shared_roster};
 use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
-/// Handles a subscription stanza that a client sends.
+/// Handles a subscription stanza that a client sends. An error may have a text.
 pub(super) fn send(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
     to: &Jid,
     what: Subscription,
     stanza: &RoutedStanza,
-) -> Result<(), StanzaCondition> {
+) -> Result<(), (StanzaCondition, Option<&'static str>)> {
     let jid = to.bare_str();
     // The domain itself has no presence and would never answer.
     if jid == user.as_str() || cx.is_local(jid) || cx.is_anonymous(user) {
-        return Err(StanzaCondition::NotAllowed);
+        return Err((StanzaCondition::NotAllowed, None));
     }
-    if !cx.is_local(to.domain()) && cx.bridge(to.domain()).is_none() {
-        return Err(StanzaCondition::RemoteServerNotFound);
+    if remote::is_remote(cx, jid) {
+        remote::check_policy(cx, user, jid, what)?;
+    } else if !cx.is_local(to.domain()) && cx.bridge(to.domain()).is_none() {
+        return Err((StanzaCondition::RemoteServerNotFound, None));
     }
-    check_space(cx, user, jid)?;
-    let effect = change_contact(cx, user, jid, |contact| contact.apply_outbound(what))?;
+    let effect = check_space(cx, user, jid)
+        .and_then(|()| change_contact(cx, user, jid, |contact| contact.apply_outbound(what)))
+        .map_err(|condition| (condition, None))?;
     if effect.push {
         versions::push(cx, user, jid);
     }
@@ -57,6 +60,16 @@ pub(super) fn receive(
         }
         return;
     }
+    let is_remote = remote::is_remote(cx, from);
+    if is_remote && what == Subscription::Subscribe && !remote::admit_request(cx, user, from) {
+        let text = "The recipient has too many pending subscription requests";
+        if let Some(error) = stanza.error_reply(StanzaCondition::ResourceConstraint, Some(text))
+            && let Ok(to) = Jid::from_normalized(from)
+        {
+            cx.send_to(&to, &error);
+        }
+        return;
+    }
     if check_space(cx, user, from).is_err() || !may_ask(cx, user, from) {
         return;
     }
@@ -71,11 +84,11 @@ pub(super) fn receive(
         }
         effect
     });
-    let Ok(effect) = changed else { return };
-    for session in cx.sessions_of(user).into_iter().filter(|_| effect.forward) {
-        if cx.session_state(THIS, session) == Some(&true) || cx.holds(Fact::Available(session)) {
-            cx.send(session, stanza.clone());
-        }
+    let Ok(mut effect) = changed else { return };
+    // A server that asks again has lost the subscription, and with it the presence.
+    effect.show_presence |= effect.confirm && is_remote;
+    if effect.forward {
+        show(cx, user, stanza);
     }
     if effect.push {
         versions::push(cx, user, from);
@@ -84,6 +97,15 @@ pub(super) fn receive(
         send_for(cx, user, from, Subscription::Subscribed);
     }
     update_presence(cx, user, from, effect);
+}
+
+/// Sends a stanza about a subscription to the clients that are available, or have requested the roster.
+pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, stanza: &RoutedStanza) {
+    for session in cx.sessions_of(user) {
+        if cx.session_state(THIS, session) == Some(&true) || cx.holds(Fact::Available(session)) {
+            cx.send(session, stanza.clone());
+        }
+    }
 }
 
 /// Ends all subscriptions between a user and a contact that was removed from the roster (RFC 6121, 2.5.2).
@@ -96,7 +118,7 @@ pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &C
     }
 }
 
-/// The subscription requests that a user has neither answered nor blocked.
+/// The subscription requests that a user has neither answered nor blocked, except those from blocked domains.
 pub(in crate::modules) fn pending_requests(
     router: &Router,
     user: BareJid<'_>,
@@ -104,9 +126,11 @@ pub(in crate::modules) fn pending_requests(
     let Some(roster) = router.user_state(THIS, user) else {
         return Vec::new();
     };
-    let pending = roster
-        .all_flags()
-        .filter(|(jid, it)| it.pending_in && !blocking::has_blocked(router, user.as_str(), jid));
+    let pending = roster.all_flags().filter(|(jid, it)| {
+        it.pending_in
+            && !blocking::has_blocked(router, user.as_str(), jid)
+            && !remote::is_blocked(router, jid)
+    });
     let requests = pending.map(|(jid, _)| match roster.get(jid).and_then(|it| it.request) {
         Some((tag_len, bytes)) => RoutedStanza::restored(Kind::Presence, tag_len, bytes),
         None => presence_of(Subscription::Subscribe.as_str(), jid, user.as_str()),

@@ -120,6 +120,14 @@ impl Router {
         let text = format!("Cannot deliver to {remote}: {reason}");
         for item in items {
             self.bounce_explained(item, condition, &text, context);
+            let stanza = &item.stanza;
+            if !item.original
+                && stanza.kind != Kind::Message
+                && !stanza.can_wait()
+                && let Some(error) = stanza.error_reply(condition, Some(&text))
+            {
+                self.emit(Event::Undelivered(stanza, &error), context);
+            }
         }
     }
 }

@@ -1,0 +1,220 @@
+//! Capabilities, PEP events and vCards (XEP-0163, 4).
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
+use super::*;
+use crate::modules::caps::Capabilities;
+use crate::modules::store::Model;
+
+const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
+const DEVICES: &str = "urn:xmpp:omemo:2:devices";
+
+fn with_pep() -> Place {
+    let mut place = federated();
+    place.harness.start_store();
+    let enable = crate::modules::pep::Command::Enable(true);
+    place.harness.propose(1, &enable.into());
+    place
+}
+
+/// A remote client sends its presence with an interest, and answers the question if there is one. Returns whether there was.
+pub(super) fn announce(place: &mut Place, client: &str, node: &str) -> bool {
+    announce_as(place, client, node, node)
+}
+
+/// The same with the hash of the interest `named`.
+fn announce_as(place: &mut Place, client: &str, named: &str, node: &str) -> bool {
+    let text = format!("{named}+notify<");
+    let hash = BASE64_STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()));
+    let caps = format!(
+        "><c xmlns='{}' hash='sha-1' node='urn:app' ver='{hash}'/>",
+        ns::CAPABILITIES
+    );
+    receive(place, "presence", client, ANN, &caps);
+    let question = format!("get {ANN}>{client}");
+    let is_asked = brief(&place.harness.routed(DOMAIN, REMOTE)).contains(&question);
+    if is_asked {
+        routed(place);
+        let answer = format!(
+            "type='result' id='caps sha-1 {hash}'><query xmlns='{}'><feature var='{node}+notify'/></query>",
+            ns::DISCO_INFO
+        );
+        receive(place, "iq", client, ANN, &answer);
+    }
+    is_asked
+}
+
+fn publish(place: &mut Place, node: &str, access: &str, text: &str) {
+    let field = format!("<field var='pubsub#access_model'><value>{access}</value></field>");
+    let request = format!(
+        "<pubsub xmlns='{PUBSUB}'><publish node='{node}'><item id='i'><p xmlns='p'>{text}</p></item></publish>\
+         <publish-options><x xmlns='jabber:x:data' type='submit'>{field}</x></publish-options></pubsub>"
+    );
+    assert!(
+        place
+            .answer("ann", "set", ANN, &request)
+            .starts_with("<pubsub")
+    );
+}
+
+/// The recipients of the events that the other server has got.
+fn notified(place: &mut Place) -> Vec<String> {
+    let (all, start) = (brief(&routed(place)), format!("headline {ANN}>"));
+    let events = all.iter().filter_map(|it| it.strip_prefix(&start));
+    events.map(String::from).collect()
+}
+
+#[test]
+fn a_remote_contact_gets_last_items_and_new_devices_also_if_it_came_while_the_owner_was_away() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    publish(&mut place, DEVICES, "open", "1");
+    publish(&mut place, "other", "open", "1");
+    place.say("ann", "presence", "type='unavailable'>");
+    assert!(announce(&mut place, FAR_PHONE, DEVICES));
+    assert_eq!(notified(&mut place), [FAR_PHONE]);
+    assert!(!announce(&mut place, FAR_PHONE, DEVICES));
+    assert_eq!(notified(&mut place), [""; 0]);
+
+    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
+    publish(&mut place, DEVICES, "open", "2");
+    publish(&mut place, "other", "open", "2");
+    assert_eq!(notified(&mut place), [FAR_PHONE]);
+    // It logs in again, and its unavailable presence was lost.
+    place.harness.index += 60;
+    receive(&mut place, "presence", FAR_PHONE, ANN, "type='probe'>");
+    assert_eq!(notified(&mut place), [FAR_PHONE]);
+    receive(
+        &mut place,
+        "presence",
+        FAR_PHONE,
+        ANN,
+        "type='unavailable'>",
+    );
+    publish(&mut place, DEVICES, "open", "3");
+    assert_eq!(notified(&mut place), [""; 0]);
+}
+
+#[test]
+fn events_need_a_subscription_and_access() {
+    let mut place = with_pep();
+    publish(&mut place, DEVICES, "open", "1");
+    assert!(
+        !announce(&mut place, FAR_PHONE, DEVICES),
+        "a stranger is not asked"
+    );
+    place.say("ann", "presence", &format!("to='{FAR}' type='subscribe'>"));
+    receive(&mut place, "presence", FAR, ANN, "type='subscribed'>");
+    assert!(announce(&mut place, FAR_PHONE, DEVICES));
+    publish(&mut place, DEVICES, "open", "2");
+    assert_eq!(notified(&mut place), [""; 0]);
+    receive(&mut place, "presence", FAR, ANN, "type='subscribe'>");
+    place.say("ann", "presence", &format!("to='{FAR}' type='subscribed'>"));
+    assert_eq!(notified(&mut place), [FAR_PHONE]);
+
+    publish(&mut place, "private", "whitelist", "1");
+    assert!(announce(&mut place, "ann@remote.test/r", "private"));
+    publish(&mut place, "private", "whitelist", "2");
+    block(&mut place, "block", FAR);
+    publish(&mut place, DEVICES, "open", "3");
+    assert_eq!(notified(&mut place), [""; 0]);
+
+    let remove = format!(
+        "<query xmlns='{}'><item jid='{FAR}' subscription='remove'/></query>",
+        ns::ROSTER
+    );
+    assert_eq!(place.answer("ann", "set", ANN, &remove), "");
+    let ann = place.harness.router.user("ann").expect("there");
+    assert_eq!(Capabilities::user(&ann.slots).size(), 0);
+}
+
+#[test]
+fn a_false_answer_serves_only_its_sender_and_a_contact_has_eight_clients() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    assert!(announce_as(&mut place, FAR_PHONE, DEVICES, "false"));
+    let clients: Vec<String> = (1..=9).map(|it| format!("{FAR}/{it}")).collect();
+    for (number, client) in clients.iter().enumerate() {
+        assert_eq!(announce(&mut place, client, DEVICES), number == 0);
+        if number == 0 {
+            publish(&mut place, "false", "open", "1");
+            assert_eq!(notified(&mut place), [FAR_PHONE]);
+        }
+    }
+    publish(&mut place, DEVICES, "open", "1");
+    assert_eq!(notified(&mut place), clients[1..]);
+    receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
+    publish(&mut place, DEVICES, "open", "2");
+    assert_eq!(notified(&mut place), [""; 0]);
+}
+
+#[test]
+fn the_other_server_can_ask_a_client_for_its_capabilities_and_send_it_events() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    let caps = format!(
+        "><c xmlns='{}' hash='sha-1' node='urn:app' ver='v'/>",
+        ns::CAPABILITIES
+    );
+    place.say("ann", "presence", &caps);
+    assert!(routed(&mut place).concat().contains("ver='v'"));
+    got(&mut place, "ann");
+    let refuse = Change::RefuseStrangers(DOMAIN.to_owned(), true);
+    place.harness.change_federation(vec![refuse]);
+    let query = format!("type='get' id='q'><query xmlns='{}'/>", ns::DISCO_INFO);
+    receive(&mut place, "iq", REMOTE, &full("ann"), &query);
+    let event = format!("type='headline'><event xmlns='{PUBSUB}#event'/>");
+    receive(&mut place, "message", FAR, ANN, &event);
+    let expected = [
+        format!("get {REMOTE}>{ANN}/r"),
+        format!("headline {FAR}>{ANN}"),
+    ];
+    assert_eq!(brief(&got(&mut place, "ann")), expected);
+}
+
+#[test]
+fn a_stranger_reads_vcards_and_open_nodes_also_from_the_store() {
+    let mut place = with_pep();
+    let card = "<vCard xmlns='vcard-temp'><FN>Ann</FN><PHOTO><TYPE>image/png</TYPE><BINVAL>YWJj</BINVAL></PHOTO></vCard>";
+    assert_eq!(place.answer("ann", "set", ANN, card), "");
+    let large = "k".repeat(4096);
+    publish(&mut place, "bundle", "open", &large);
+    publish(&mut place, "mood", "presence", "m");
+    let items = |node| format!("<pubsub xmlns='{PUBSUB}'><items node='{node}'/></pubsub>");
+    let mut model = Model::default();
+    for (request, expected) in [
+        ("<vCard xmlns='vcard-temp'/>".to_owned(), "<BINVAL>YWJj<"),
+        (items("bundle"), &large),
+        (items("mood"), "<item-not-found "),
+    ] {
+        receive(
+            &mut place,
+            "iq",
+            FAR_PHONE,
+            ANN,
+            &format!("type='get' id='q'>{request}"),
+        );
+        place.harness.serve_store(&mut model);
+        let answer = routed(&mut place).concat();
+        assert!(answer.contains(expected), "{request}: {answer}");
+    }
+}
+
+#[test]
+fn the_strangers_of_one_domain_cannot_take_all_subscriptions() {
+    let mut place = with_pep();
+    publish(&mut place, "n", "open", "1");
+    let mut subscribe = |jid: &str| {
+        let request = format!(
+            "type='set' id='q'><pubsub xmlns='{PUBSUB}'><subscribe node='n' jid='{jid}'/></pubsub>"
+        );
+        answers(&mut place, "iq", jid, ANN, &request)
+    };
+    for number in 0..128 {
+        assert_eq!(subscribe(&format!("u{number}@{REMOTE}")), "headline result");
+    }
+    assert_eq!(subscribe("u@sub.remote.test"), "resource-constraint");
+    assert_eq!(subscribe("u@other.test"), "headline result");
+}

@@ -1,0 +1,147 @@
+//! Push through an app server at another domain, and sleeping phones.
+
+use super::*;
+use crate::modules::federation::Mode;
+use crate::modules::{push, sleep};
+
+const DEN: &str = "den@rooms.other.test";
+
+fn enable(place: &mut Place, service: &str) -> String {
+    place
+        .harness
+        .propose(1, &push::Command::Enable(true).into());
+    let request = format!("<enable xmlns='urn:xmpp:push:0' jid='{service}' node='n'/>");
+    place.answer("ann", "set", ANN, &request)
+}
+
+/// Ann's phone has joined a remote room and registered, and then lost its stream.
+fn asleep(limits: Limits) -> Place {
+    let mut place = federated_with(limits);
+    place.presence("ann", &format!("{DEN}/annie"), "");
+    assert_eq!(enable(&mut place, REMOTE), "");
+    let (phone, stream) = (session("ann"), place.streams[0]);
+    let timeout = Command::DetachTimeout {
+        session: id(phone),
+        stream,
+        seconds: sleep::DEFAULT_DETACH_SECONDS,
+    };
+    place.harness.propose(2, &timeout);
+    place.harness.detach(2, phone, stream, false);
+    assert!(sleep::is_asleep(&place.harness.router, id(phone)));
+    place
+}
+
+fn write(place: &mut Place) {
+    place.say("bob", "message", &format!("to='{ANN}' {BODY}"));
+}
+
+/// The number of notifications after so many seconds.
+fn notifications(place: &mut Place, seconds: u64) -> usize {
+    place.harness.index += seconds;
+    place.harness.propose(1, &Command::Tick);
+    let all = brief(&routed(place));
+    all.iter()
+        .filter(|it| **it == format!("set {DOMAIN}>{REMOTE}"))
+        .count()
+}
+
+#[test]
+fn an_app_server_must_be_reachable_by_the_policy() {
+    let mut place = federated();
+    let mode = |place: &mut Place, mode| {
+        let change = Change::Mode(DOMAIN.to_owned(), mode);
+        place.harness.change_federation(vec![change]);
+    };
+    assert_eq!(enable(&mut place, "push@remote.test"), "");
+    mode(&mut place, Mode::Push);
+    assert_eq!(enable(&mut place, REMOTE), "");
+    assert_eq!(enable(&mut place, "push@remote.test"), "not-allowed");
+    mode(&mut place, Mode::List);
+    assert_eq!(enable(&mut place, REMOTE), "not-allowed");
+    mode(&mut place, Mode::Off);
+    assert_eq!(enable(&mut place, REMOTE), "remote-server-not-found");
+}
+
+#[test]
+fn only_the_app_server_ends_a_registration_also_in_the_mode_push() {
+    for mode in [Mode::Open, Mode::Push] {
+        let mut place = asleep(Limits::default());
+        let change = Change::Mode(DOMAIN.to_owned(), mode);
+        place.harness.change_federation(vec![change]);
+        write(&mut place);
+        let request = stanza(&routed(&mut place).concat()).to_routed();
+        let error = format!(
+            "type='error' id='{}'><error type='cancel'><item-not-found xmlns='{}'/></error>",
+            request.id().expect("an id"),
+            ns::STANZA_ERRORS
+        );
+        for (from, stays) in [("other.test", true), (REMOTE, false)] {
+            receive(&mut place, "iq", from, DOMAIN, &error);
+            assert_eq!(
+                push::is_registered(&place.harness.router, id(session("ann"))),
+                stays
+            );
+        }
+    }
+}
+
+#[test]
+fn a_dead_link_causes_a_retry_and_never_ends_a_registration() {
+    let mut place = federated();
+    assert_eq!(enable(&mut place, REMOTE), "");
+    place
+        .harness
+        .detach(2, session("ann"), place.streams[0], true);
+    for _ in 0..10 {
+        place.harness.index += 12 * 3600;
+        write(&mut place);
+        place.harness.give_up(DOMAIN, REMOTE);
+        assert_eq!(notifications(&mut place, 5), 1);
+    }
+}
+
+#[test]
+fn a_remote_room_wakes_only_the_addressed_device_and_not_for_own_messages() {
+    let mut place = asleep(Limits::default());
+    let stream = place
+        .harness
+        .propose(2, &rooms::client("ann", 50, "laptop"));
+    let (phone, laptop) = (full("ann"), format!("{ANN}/laptop"));
+    let join = format!("<presence from='{laptop}' to='{DEN}/annie'/>");
+    place.harness.send(2, 50, stream, &[&join]);
+    let said = "type='groupchat'><body>b</body>";
+    let whispered = format!("{BODY}<x xmlns='{}'/>", ns::MUC_USER);
+    for (nick, to, rest, expected) in [
+        ("eve", &laptop, said, 0),
+        ("eve", &laptop, &whispered, 0),
+        ("annie", &phone, said, 0),
+        ("eve", &phone, said, 1),
+        ("eve", &phone, &whispered, 1),
+    ] {
+        receive(&mut place, "message", &format!("{DEN}/{nick}"), to, rest);
+        assert_eq!(notifications(&mut place, 2), expected, "{nick} {to} {rest}");
+    }
+}
+
+#[test]
+fn only_a_joined_remote_room_can_fill_the_queue_of_a_sleeping_phone() {
+    for (room, survives) in [("fake@rooms.other.test", true), (DEN, false)] {
+        let mut place = asleep(Limits {
+            queue_stanzas: 100,
+            ..Limits::default()
+        });
+        for _ in 0..45 {
+            let said = "type='groupchat'><body>b</body>";
+            receive(
+                &mut place,
+                "message",
+                &format!("{room}/eve"),
+                &full("ann"),
+                said,
+            );
+        }
+        place.harness.propose(1, &Command::Tick);
+        let phone = place.harness.router.session(id(session("ann")));
+        assert_eq!(phone.is_some(), survives, "{room}");
+    }
+}

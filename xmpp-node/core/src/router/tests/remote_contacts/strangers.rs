@@ -1,0 +1,222 @@
+//! The limits of strangers, and spam reports.
+
+use super::*;
+use crate::modules::spam_reports::{self, Reason, reports};
+
+const EVE: &str = "eve@remote.test";
+const FULL: &str = "resource-constraint";
+
+pub(super) fn report(place: &mut Place, user: &str, jid: &str, content: &str) {
+    let block = format!(
+        "<block xmlns='{}'><item jid='{jid}'><report xmlns='urn:xmpp:reporting:1' reason='urn:xmpp:reporting:spam'>{content}</report></item></block>",
+        ns::BLOCKING
+    );
+    assert_eq!(
+        place.answer(user, "set", &format!("{user}@{DOMAIN}"), &block),
+        ""
+    );
+}
+
+#[test]
+fn the_strangers_of_a_domain_share_a_small_part_of_an_offline_queue() {
+    let mut place = federated_with(Limits {
+        queue_stanzas: 80,
+        ..Limits::default()
+    });
+    befriend(&mut place);
+    let round = |place: &mut Place| {
+        place.say("ann", "presence", "type='unavailable'>");
+        routed(place);
+        [
+            "a@remote.test",
+            "b@x.remote.test",
+            "c@y.remote.test",
+            FAR,
+            "d@other.test",
+        ]
+        .map(|from| answers(place, "message", from, ANN, BODY))
+    };
+    assert_eq!(round(&mut place), ["", "", FULL, "", ""]);
+    place.say("ann", "presence", ">");
+    got(&mut place, "ann");
+    assert_eq!(
+        round(&mut place),
+        ["", "", FULL, "", ""],
+        "delivered messages do not count"
+    );
+
+    let mut write = |from: &str| answers(&mut place, "message", from, ANN, BODY);
+    let stored = (0..50).take_while(|it| write(&format!("e@d{it}.test")).is_empty());
+    assert_eq!(
+        stored.count() + 4,
+        40,
+        "all strangers leave half of the queue"
+    );
+    assert_eq!(write(FAR), "");
+}
+
+#[test]
+fn remote_requests_leave_space_for_other_domains_and_local_users() {
+    let mut place = federated();
+    let ask = |place: &mut Place, from: String| {
+        answers(place, "presence", &from, ANN, "type='subscribe'>")
+    };
+    for domain in 0..8 {
+        let all = (0..25).map(|it| {
+            format!("<presence from='u{it}@d{domain}.test' to='{ANN}' type='subscribe'/>")
+        });
+        let all: Vec<String> = all.collect();
+        place
+            .harness
+            .receive(&all.iter().map(String::as_str).collect::<Vec<_>>());
+        assert_eq!(ask(&mut place, format!("more@sub.d{domain}.test")), FULL);
+        assert_eq!(ask(&mut place, format!("u0@d{domain}.test")), "");
+        assert_eq!(got(&mut place, "ann").len(), 25);
+    }
+    assert_eq!(ask(&mut place, EVE.to_owned()), FULL);
+    place.say("bob", "presence", &format!("to='{ANN}' type='subscribe'>"));
+    block_domain(&mut place, "d3.test", true);
+    assert_eq!(ask(&mut place, EVE.to_owned()), "");
+    assert_eq!(got(&mut place, "ann").len(), 2);
+}
+
+#[test]
+fn the_switch_refuses_strangers_but_not_contacts_replies_rooms_or_requests() {
+    let mut place = federated();
+    befriend(&mut place);
+    let refuse = Change::RefuseStrangers(DOMAIN.to_owned(), true);
+    place.harness.change_federation(vec![refuse]);
+    let (client, den, refused) = (full("ann"), "den@remote.test", "policy-violation");
+    let invitation = |from| format!("><x xmlns='{}'><invite from='{from}'/></x>", ns::MUC_USER);
+    let said = "type='groupchat'><body>b</body>";
+    let passes = |place: &mut Place, kind, from: &str, rest: &str| {
+        let answer = answers(place, kind, from, &client, rest);
+        assert_eq!(
+            got(place, "ann").len(),
+            usize::from(answer.is_empty()),
+            "{rest}"
+        );
+        answer
+    };
+    for (kind, from, rest, expected) in [
+        ("message", EVE, BODY, refused),
+        (
+            "iq",
+            EVE,
+            "type='set' id='j'><jingle xmlns='urn:xmpp:jingle:1'/>",
+            refused,
+        ),
+        ("presence", EVE, "type='subscribe'>", ""),
+        ("message", EVE, BODY, refused),
+        ("message", FAR_PHONE, BODY, ""),
+        ("message", den, &invitation(EVE), refused),
+        ("message", den, &invitation(FAR_PHONE), ""),
+        (
+            "message",
+            "den@remote.test/eve",
+            said,
+            "service-unavailable",
+        ),
+    ] {
+        assert_eq!(
+            passes(&mut place, kind, from, rest),
+            expected,
+            "{from} {rest}"
+        );
+    }
+    assert_eq!(
+        answers(&mut place, "message", EVE, "nobody@example.test", BODY),
+        refused
+    );
+
+    place.presence("ann", "den@remote.test/ann", "");
+    place.ask(
+        "ann",
+        "set",
+        "old@remote.test",
+        "<query xmlns='urn:xmpp:mam:2'/>",
+    );
+    place.ask("ann", "get", EVE, "<vCard xmlns='vcard-temp'/>");
+    place.say(
+        "ann",
+        "message",
+        &format!("to='{EVE}'><received xmlns='{}' id='m'/>", ns::RECEIPTS),
+    );
+    routed(&mut place);
+    assert_eq!(
+        passes(&mut place, "message", "den@remote.test/eve", said),
+        ""
+    );
+    assert_eq!(
+        passes(
+            &mut place,
+            "message",
+            "old@remote.test",
+            "><result xmlns='urn:xmpp:mam:2'/>"
+        ),
+        ""
+    );
+    assert_eq!(passes(&mut place, "message", EVE, BODY), refused);
+    place.say("ann", "message", &format!("to='{EVE}' {BODY}"));
+    routed(&mut place);
+    assert_eq!(passes(&mut place, "message", "eve@remote.test/x", BODY), "");
+    place.say("bob", "message", &format!("to='{client}' {BODY}"));
+    assert_eq!(
+        got(&mut place, "ann").len(),
+        1,
+        "local users are no strangers"
+    );
+}
+
+#[test]
+fn xep_0377_a_report_is_kept_until_it_is_dismissed_or_expires() {
+    let mut place = federated();
+    block(&mut place, "block", FAR);
+    report(&mut place, "ann", EVE, "<text>replaced</text>");
+    let id = format!("<stanza-id xmlns='{}' by='{ANN}' id='7'/>", ns::STANZA_ID);
+    report(
+        &mut place,
+        "ann",
+        EVE,
+        &format!("{}<text>{}</text>", id.repeat(9), "ä".repeat(600)),
+    );
+    assert_eq!(
+        answers(&mut place, "message", EVE, ANN, BODY),
+        "service-unavailable"
+    );
+    let all: Vec<_> = reports(&place.harness.router)
+        .map(|(number, it)| (number, it.clone()))
+        .collect();
+    let [(number, kept)] = &all[..] else {
+        panic!("{all:?}")
+    };
+    assert_eq!(
+        (kept.reporter.as_str(), kept.reported.as_str(), kept.reason),
+        (ANN, EVE, Reason::Spam)
+    );
+    assert_eq!(
+        (kept.text.len(), kept.stanza_ids.concat()),
+        (1024, "7".repeat(8))
+    );
+
+    report(&mut place, "bob", EVE, "");
+    let dismiss = spam_reports::Command::Dismiss(vec![*number, 99]);
+    place.harness.propose(1, &dismiss.into());
+    for (days, left) in [(89, 1), (1, 0)] {
+        place.harness.index += days * 86_400;
+        place.harness.propose(1, &Command::Tick);
+        assert_eq!(reports(&place.harness.router).len(), left);
+    }
+}
+
+#[test]
+fn one_reporter_displaces_only_its_own_reports() {
+    let mut place = Place::new();
+    report(&mut place, "bob", EVE, "");
+    for number in 0..52 {
+        report(&mut place, "ann", &format!("u{number}@{REMOTE}"), "");
+    }
+    let all = reports(&place.harness.router).map(|(_, it)| it.reported.as_str());
+    let all: Vec<&str> = all.collect();
+    assert_eq!((all.len(), &all[..2]), (51, &[EVE, "u2@remote.test"][..]));
+}
