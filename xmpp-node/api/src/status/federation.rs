@@ -77,6 +77,15 @@ pub struct FederationPort {
 }
 
 impl FederationPort {
+    /// The `error` of a port that the node keeps closed on purpose, or has not opened yet.
+    pub const NOT_READY: &str = "the node is not ready";
+
+    /// Why the node cannot open the port, unless it is only [not ready](Self::NOT_READY).
+    #[must_use]
+    pub fn failure(&self) -> Option<&str> {
+        self.error.as_deref().filter(|it| *it != Self::NOT_READY)
+    }
+
     /// The service label of the port's SRV records.
     #[must_use]
     pub const fn service(&self) -> &'static str {
