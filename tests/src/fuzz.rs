@@ -1,6 +1,8 @@
 //! Fuzz targets for everything that reads input from strangers. Each function panics on a defect. `make fuzz` calls
 //! them with generated input, and a test with all inputs in `fuzz/corpus`.
 
+mod servers;
+
 use rxml::{Parse as _, WithOptions as _};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, FrameError, Framer, Limits};
@@ -13,14 +15,17 @@ use xmpp_core::stream::starttls::{StartTls, Step};
 use xmpp_core::stream::{Action, Anonymous, FoundUser, Input, Server};
 use xmpp_node_api::admin::Request;
 
+pub use self::servers::servers;
+
 /// A fuzz target. It panics on a defect.
 pub type Target = fn(&[u8]);
 
 /// All targets with the names of their corpora.
-pub const TARGETS: [(&str, Target); 6] = [
+pub const TARGETS: [(&str, Target); 7] = [
     ("framer", framer),
     ("rxml", rxml),
     ("streams", streams),
+    ("servers", servers),
     ("scram", scram),
     ("peer_frames", peer_frames),
     ("admin", admin),

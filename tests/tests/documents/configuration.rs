@@ -4,19 +4,20 @@
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, Result, ensure};
-use xmpp_node_api::config::{Bounds, Config, bounds};
+use xmpp_node_api::config::{Bounds, Config, Federation, bounds};
 
 use super::{blocks, read, root};
 
 const FILE: &str = "docs/reference/configuration.md";
 
 /// Section, type and source file, in the order of `Config`.
-const SECTIONS: [(&str, &str, &str); 14] = [
+const SECTIONS: [(&str, &str, &str); 15] = [
     ("node", "Node", "config.rs"),
     ("xmpp", "Xmpp", "config.rs"),
     ("component", "Component", "config.rs"),
     ("clients", "Clients", "config.rs"),
     ("clients.token", "Token", "config/browsers.rs"),
+    ("federation", "Federation", "config/federation.rs"),
     ("peer", "Peer", "config.rs"),
     ("admin", "Admin", "config.rs"),
     ("metrics", "Metrics", "config.rs"),
@@ -149,6 +150,12 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
             }
         }
     }
+    // This section is no part of `Config`, and is only read. The error for an unknown key lists the others.
+    let error = toml::from_str::<Federation>("x = 1")
+        .err()
+        .context("x is no key")?;
+    let known = error.message().split('`').skip(3).step_by(2);
+    keys.extend(known.map(|key| format!("federation.{key}")));
     let mut documented = Vec::new();
     for (section, _, _) in SECTIONS {
         let fields = fields(section)?;

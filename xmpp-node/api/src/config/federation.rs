@@ -46,7 +46,7 @@ pub struct Federation {
     pub streams: u32,
     /// Maximum number of connections from one IP address or IPv6 /64 network. Default 256; 1 to 100 000.
     pub streams_per_address: u32,
-    /// Maximum number of streams from one remote domain. At this limit, a new stream replaces the oldest. Default 32; 1 to 100 000.
+    /// Maximum number of streams from one remote domain. At this limit, a new stream replaces the oldest. Default 128; 1 to 100 000.
     pub streams_per_domain: u32,
     /// Rate limit for one remote domain on this node, in stanzas per second. All remote domains together may send four times as
     /// many. Excess stanzas are delayed, not rejected. Default 10 000; 1 to 1 000 000.
@@ -63,7 +63,7 @@ impl Default for Federation {
             trusted_proxies: Vec::new(),
             streams: 1024,
             streams_per_address: 256,
-            streams_per_domain: 32,
+            streams_per_domain: 128,
             stanzas_per_second: 10_000,
             bytes_per_second: 8 << 20,
         }

@@ -76,7 +76,7 @@ impl Intake {
         let Federation {
             context, senders, ..
         } = &*self.federation;
-        let sender = federation::party_name(&pair.remote).to_string();
+        let sender = federation::party_name(&pair.remote);
         senders.join(&sender, &self.replaced, self.origins.is_empty());
         // The command counts as a stanza, so that reconnecting is not free.
         self.waits_until = self.waits_until.max(senders.charge(&sender, 1, 0));

@@ -8,7 +8,7 @@ use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Instant, timeout};
 use tracing::debug;
-use xmpp_core::error::StreamError;
+use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::modules::federation;
 use xmpp_core::router::Inadmissible;
 use xmpp_core::stream::server::incoming::{Authority, Pair, Refusal};
@@ -74,7 +74,8 @@ impl Peer {
     /// stanzas of a pair that is closed while others remain.
     pub(super) async fn recheck(&mut self, pairs: &[Pair]) -> Option<StreamError> {
         if !federation::is_enabled(&self.federation.context.applied.router()) {
-            return Some((&Refusal::UnknownDomain).into());
+            let error = StreamError::new(StreamCondition::HostGone);
+            return Some(error.with_text("federation is disabled on this server"));
         }
         self.verify().await;
         let mut last = None;

@@ -227,6 +227,10 @@ impl IncomingStream {
             State::Ended(error) => error,
             State::AwaitHeader | State::Open => None,
         };
+        // Without XEP-0198, a peer may take a closing tag without an error as a confirmation of all its stanzas.
+        let is_unconfirmed = self.management.is_none() && self.accepted < self.submitted;
+        let error =
+            error.or_else(|| is_unconfirmed.then(|| StreamCondition::InternalServerError.into()));
         self.acknowledge(out);
         self.write_end(error.as_ref(), out);
     }

@@ -413,6 +413,16 @@ fn rfc_6120_4_4_after_our_close_only_a_peer_that_does_not_count_is_still_read() 
     }
 }
 
+#[test]
+fn a_close_without_an_error_confirms_all_stanzas() {
+    for accepted in [0, 1] {
+        let mut peer = Peer::after(&[HEADER, RESULT, MESSAGE]);
+        peer.send("</stream:stream>");
+        peer.input(Input::Accepted(accepted));
+        assert_eq!(peer.finish() == "</stream:stream>", accepted == 1);
+    }
+}
+
 proptest! {
     #[test]
     fn no_dialogue_gets_a_foreign_stanza_in_or_an_unaccepted_one_counted(steps in prop::collection::vec(0..12_usize, 0..40)) {

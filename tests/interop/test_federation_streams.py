@@ -1,0 +1,210 @@
+"""A node's ports for remote servers: what opens them, what they refuse, and that bad input ends at most its own stream.
+
+The test plays `remote.test` on loopback. That domain has a fixed address, and no other is allowed, so the node makes no lookup.
+"""
+
+import asyncio
+import socket
+import ssl
+import time
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+
+import pytest
+
+from harness import CEILING, DOMAIN, SASL, TOLERANT, Authority, Cluster, Node, Stream, eventually, trusting
+from stream import SM, STANZA_ERRORS, STREAMS
+
+REMOTE = "remote.test"
+ANN = f"ann@{DOMAIN}"
+
+
+def header(source=REMOTE, to=DOMAIN):
+    namespaces = f"xmlns='jabber:server' xmlns:stream='{STREAMS}' xmlns:db='jabber:server:dialback'"
+    return f"<stream:stream {namespaces} from='{source}' to='{to}' version='1.0'>"
+
+
+def message(content, identity="m", source=REMOTE):
+    return f"<message from='bob@{source}/x' to='{ANN}/desk' id='{identity}' type='chat'>{content}</message>"
+
+
+@dataclass
+class Site:
+    node: Node
+    authority: Authority
+    #: STARTTLS; direct TLS is on the next port.
+    port: int
+
+    def enable(self):
+        address = f"{REMOTE}=127.0.0.1:{self.port + 2}"
+        self.node.xmpp("federation", "enable", "--allow", REMOTE, "--ca-file", self.authority.certificate, "--direct-address", address)
+
+    def issue(self, name=REMOTE):
+        return self.authority.issue(name, f"DNS:{name}")
+
+    async def connect(self, pair=None, direct=True):
+        context = trusting(self.node.ca)
+        context.set_alpn_protocols(["xmpp-server"])
+        if pair:
+            context.load_cert_chain(*pair)
+        reader, writer = await asyncio.open_connection("127.0.0.1", self.port + direct)
+        if not direct:
+            writer.write(header().encode())
+            await reader.readuntil(b"</stream:features>")
+            writer.write(b"<starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'/>")
+            await reader.readuntil(b"/>")
+        await writer.start_tls(context, server_hostname=DOMAIN)
+        stream = Stream(reader, writer, obedient=False)
+        stream.listen()
+        return stream
+
+    async def authenticated(self, pair, managed=False, direct=True):
+        stream = await self.connect(pair, direct)
+        stream.send(header())
+        await stream.next()
+        stream.auth("EXTERNAL", REMOTE)
+        assert (await stream.next()).tag == f"{{{SASL}}}success"
+        stream.restart(header())
+        await stream.next()
+        if managed:
+            await stream.enable()
+        return stream
+
+    async def ann(self):
+        self.node.user("ann", "correct horse")
+        return await Stream.user(self.node, ANN, "correct horse", "desk")
+
+    @asynccontextmanager
+    async def receiving(self, pair):
+        """Accepts the node's link, and yields a future of its reader, from which stanzas follow."""
+        link = asyncio.get_running_loop().create_future()
+
+        async def accept(reader, writer):
+            await reader.readuntil(b"xml:lang='en'>")
+            writer.write((header().replace(">", " id='1'>") + "<stream:features/>").encode())
+            await reader.readuntil(b"</db:result>")
+            writer.write(f"<db:result from='{REMOTE}' to='{DOMAIN}' type='valid'/>".encode())
+            link.set_result((reader, writer))
+
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*pair)
+        server = await asyncio.start_server(accept, "127.0.0.1", self.port + 2, ssl=context)
+        try:
+            yield link
+        finally:
+            server.close()
+            if link.done():
+                link.result()[1].transport.abort()
+
+    def refusals(self):
+        return {it["cause"]: it["detail"] for it in self.node.status()["federation"]["refusals"]}
+
+
+@asynccontextmanager
+async def site(harness, more=""):
+    port = harness.port + 10
+    settings = f'[federation]\nlisten = "127.0.0.1:{port}"\ndirect_listen = "127.0.0.1:{port + 1}"\n{more}'
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1, settings=[TOLERANT, settings], off=["web"]) as cluster:
+        await asyncio.to_thread(cluster.form)
+        yield Site(cluster.nodes[0], Authority(harness.directory, "remote-ca"), port)
+
+
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+async def acknowledged(stream, count):
+    stream.send(f"<r xmlns='{SM}'/>")
+    while (h := int((await stream.next()).get("h"))) < count:
+        pass
+    return h
+
+
+async def test_the_ports_follow_the_setting_and_a_busy_one_is_retried(harness):
+    async with site(harness) as ours:
+        assert not listens(ours.port) and not listens(ours.port + 1)
+        with socket.create_server(("127.0.0.1", ours.port)):
+            with pytest.raises(ValueError, match="federation.listen"):
+                ours.enable()
+            await ours.authenticated(ours.issue())
+        await eventually(lambda: listens(ours.port), "the port is retried")
+        stream = await ours.authenticated(ours.issue(), direct=False)
+        ours.node.xmpp("federation", "disable")
+        assert await stream.error() == "host-gone"
+        await eventually(lambda: not listens(ours.port) and not listens(ours.port + 1), "the ports are closed")
+
+
+async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness):
+    async with site(harness) as ours:
+        ours.enable()
+        pair, ann = ours.issue(), await ours.ann()
+        healthy = await ours.authenticated(pair, managed=True)
+        for text, condition in [
+            ("<message></iq>", "not-well-formed"),
+            ("<!-- -->", "restricted-xml"),
+            (message("<body>" + "x" * 530_000), "policy-violation"),
+            (message("<body>forged</body>", source=DOMAIN), "invalid-from"),
+        ]:
+            stream = await ours.authenticated(pair)
+            stream.send(text)
+            assert await stream.error() == condition
+        assert "invalid-from" in ours.refusals()["server_stream"]
+
+        untrusted = Authority(harness.directory, "unknown-ca").issue("untrusted", f"DNS:{REMOTE}")
+        other = ours.issue("other.test")
+        for shown, source, condition, cause, reason in [
+            (None, REMOTE, "not-authorized", "server_certificate", "is missing"),
+            (untrusted, REMOTE, "not-authorized", "server_certificate", "trusted CA"),
+            (other, REMOTE, "not-authorized", "server_certificate", f"is not valid for {REMOTE}"),
+            (other, "other.test", "policy-violation", "server_policy", "other.test"),
+        ]:
+            stream = await ours.connect(shown)
+            stream.send(header(source) + f"<db:result from='{source}' to='{DOMAIN}'>key</db:result>" + message("", source=source))
+            assert await stream.error() == condition
+            assert reason in ours.refusals()[cause]
+        assert not ours.node.status().get("client_refusals")
+
+        forged = f"<stanza-id xmlns='urn:xmpp:sid:0' by='{ANN}' id='forged'/>"
+        async with ours.receiving(pair) as link:
+            healthy.send(message(f"<body>{'x' * 300_000}</body>", "large") + message(f"<body xmlns='jabber:server'>hi</body>{forged}"))
+            assert await acknowledged(healthy, 2) == 2
+            received = await ann.next()
+            assert received.findtext("{jabber:client}body") == "hi" and all(it.get("id") != "forged" for it in received)
+            reader, _ = await asyncio.wait_for(link, CEILING)
+            bounce = (await asyncio.wait_for(reader.readuntil(b"</message>"), CEILING)).decode()
+            assert "id='large'" in bounce and f"<policy-violation xmlns='{STANZA_ERRORS}'" in bounce
+
+
+async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(harness):
+    async with site(harness, "streams_per_domain = 2") as ours:
+        ours.enable()
+        pair, short = ours.issue(), ours.authority.issue("short", f"DNS:{REMOTE}")
+        oldest, newer = await ours.authenticated(pair), await ours.authenticated(pair)
+        ours.authority.shorten(short[0], 3)
+        expiring = await ours.authenticated(short, managed=True)
+        assert await oldest.error() == "conflict"
+        assert await expiring.error() == "reset"
+
+        ours.node.xmpp("federation", "block", REMOTE)
+        assert await newer.error() == "policy-violation"
+        ours.node.xmpp("federation", "unblock", REMOTE)
+
+        ann, stream = await ours.ann(), await ours.authenticated(pair, managed=True)
+        stream.send(message("<body>last</body>"))
+        await ann.next()
+        ours.node.terminate()
+        assert (await stream.next()).get("h") == "1"
+        assert await stream.error() == "system-shutdown"
+
+
+async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harness):
+    async with site(harness, "stanzas_per_second = 400") as ours:
+        ours.enable()
+        ann, stream = await ours.ann(), await ours.authenticated(ours.issue())
+        began = time.monotonic()
+        stream.send("".join(message("<body>hi</body>", number) for number in range(1000)) + "</stream:stream>")
+        assert await stream.rest() == []
+        # A burst of 400 is free, and so is the last read.
+        assert time.monotonic() - began > 1
+        assert [(await ann.next()).get("id") for _ in range(1000)] == [str(number) for number in range(1000)]
