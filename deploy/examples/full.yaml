@@ -237,6 +237,21 @@ spec:
       ca:
         configMapRef:
           name: store-ca
+  # Federation with other XMPP servers. `federation: {}` allows all domains.
+  federation:
+    # Disabled, Push, List or Open.
+    mode: List
+    allow: [partner.test]
+    push: true
+    rejectStrangers: true
+    roomServices: [conference.example.test]
+    blocked: [spam.partner.test]
+    abuseAddress: mailto:abuse@example.test
+    allowedNetworks: [10.20.0.0/16]
+    addresses:
+      - domain: partner.test
+        host: xmpp.partner.test
+        directTLS: true
   # Initializes a new cluster from a backup, by default the newest one. Ignored if the cluster has data.
   restoreFrom:
     name: xmpp-20261221T030000Z-0123456789abcdef.backup

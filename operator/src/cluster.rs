@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::crd::{Retention, SecretRef, XmppCluster, XmppClusterSpec};
 use crate::names::{
     CLIENT_PORTS, COMPONENT_PORT, COMPONENT_PORT_NAME, JITSI_HTTP_PORT, NOT_PRUNED, Names,
-    WEB_SOCKET_PORT_NAME,
+    SERVER_PORTS, WEB_SOCKET_PORT_NAME,
 };
 
 /// Settings from the operator's command line that all clusters share.
@@ -91,6 +91,22 @@ impl Cluster {
         let browsers = self.spec.web_socket();
         ports.extend(browsers.map(|asked| (WEB_SOCKET_PORT_NAME, asked.port())));
         ports
+    }
+
+    /// The ports to which other servers connect, if any name federates. Members open them without a restart. The container does not
+    /// declare them, because that would replace the pods, and Services refer to them by number.
+    #[must_use]
+    pub fn server_ports(&self) -> &'static [(&'static str, u16)] {
+        match self.spec.federated_names().is_empty() {
+            true => &[],
+            false => &SERVER_PORTS,
+        }
+    }
+
+    /// The ports of the Services for bridges, clients and other servers.
+    #[must_use]
+    pub fn service_ports(&self) -> Vec<(&'static str, u16)> {
+        [&self.public_ports()[..], self.server_ports()].concat()
     }
 
     /// The port at which members speak plain HTTP to the proxy for Jitsi, if they serve Jitsi. A member has only one such port.

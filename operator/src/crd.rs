@@ -3,6 +3,8 @@
 //! `crdgen` generates the CRD from these types, and their doc comments become its descriptions, which `kubectl explain` shows. The API
 //! server checks as much as it can: each string, list and number has bounds, and CEL rules say what may not change. Everything that
 //! depends on other objects is checked in a reconciliation ([`crate::reconcile`]).
+//!
+//! Length: one struct has all fields of the spec.
 
 mod backups;
 mod bounds;
@@ -12,6 +14,7 @@ mod clients;
 mod directory;
 mod domains;
 mod expose;
+mod federation;
 mod jitsi;
 mod resources;
 pub mod status;
@@ -39,6 +42,9 @@ pub use self::domains::{
     UserSource,
 };
 pub use self::expose::{Expose, ExposeSpec, ExposedMember};
+pub use self::federation::{
+    FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec,
+};
 pub use self::jitsi::{
     AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
 };
@@ -177,6 +183,12 @@ pub struct XmppClusterSpec {
     /// conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
+
+    /// Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain` reach all servers.
+    /// Public servers also need `expose`, and a certificate from a public CA in `tls`. Changes do not restart pods.
+    /// Disabled by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub federation: Option<FederationSpec>,
 
     /// Enables the administration web pages. They are served only on the loopback address of each pod, so use
     /// `kubectl xmpp web` to open them. Adding or removing this field restarts the pods one at a time. Changing web
@@ -371,6 +383,7 @@ impl XmppClusterSpec {
             self.client_ca(),
             of_database,
             self.upload_ca(),
+            self.federation.as_ref().and_then(|it| it.ca.as_ref()),
         ]
         .into_iter()
         .flatten();

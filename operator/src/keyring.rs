@@ -253,14 +253,17 @@ fn server_certificate(
     secrets: &Secrets,
     now: Timestamp,
 ) -> Result<Data, KeyError> {
-    let names = vec![cluster.spec.domain.clone(), cluster.names.service_host()];
+    let mut names = cluster.spec.certificate_names();
+    names.push(cluster.names.service_host());
     let ca = public.certificate();
     let found = secrets.own.get(&cluster.names.certificate());
     if let Some(found) = found.filter(|found| text(found, "ca.crt") == Some(ca)) {
         let good = found.get("tls.crt").is_some_and(|old| {
             let facts = Facts::read(old);
             is_good(old, now)
-                && facts.is_some_and(|facts| names.iter().all(|name| facts.covers(name)))
+                && facts.is_some_and(|facts| {
+                    facts.names.len() <= names.len() && names.iter().all(|name| facts.covers(name))
+                })
         });
         if good && found.contains_key("tls.key") {
             return Ok(found.clone());

@@ -36,6 +36,7 @@ pub mod disruption;
 pub mod dns;
 pub mod domains;
 pub mod erasure;
+mod federation;
 pub mod jitsi_chart;
 pub mod keyring;
 pub mod lease;

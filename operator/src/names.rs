@@ -23,6 +23,9 @@ pub const COMPONENT_PORT_NAME: &str = "xmpp-component";
 /// names become SRV records too.
 pub const CLIENT_PORTS: [(&str, u16); 2] = [("xmpp-client", 5222), ("xmpps-client", 5221)];
 
+/// The ports to which other servers connect, if the cluster federates: STARTTLS and direct TLS. Their names become SRV records too.
+pub const SERVER_PORTS: [(&str, u16); 2] = [("xmpp-server", 5269), ("xmpps-server", 5270)];
+
 /// Name of the port for browsers.
 pub const WEB_SOCKET_PORT_NAME: &str = "xmpp-websocket";
 

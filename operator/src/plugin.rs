@@ -157,6 +157,8 @@ enum Command {
     Erasure(Passed),
     /// Show the top resource users, and delete abusive messages, files or rooms.
     Abuse(Passed),
+    /// Show links to other servers, test a domain, block domains and read spam reports.
+    Federation(Passed),
     /// Print a shell completion script.
     Completions {
         /// The shell.
@@ -259,6 +261,7 @@ impl Cli {
             Command::Room(passed) => return remote().await?.pass("room", passed).await,
             Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
             Command::Abuse(passed) => return remote().await?.pass("abuse", passed).await,
+            Command::Federation(passed) => return remote().await?.pass("federation", passed).await,
             Command::Import(import) => return remote().await?.import(import).await,
             Command::Backup(command) => return command.execute(&remote().await?).await,
             Command::Status { name } => Ok(status::answer(&look(name).await?, output)),

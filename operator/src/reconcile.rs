@@ -14,7 +14,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `federation`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
@@ -59,6 +59,7 @@ mod disruption;
 mod domains;
 mod erasure;
 mod error;
+mod federation;
 mod fingerprint;
 mod integrations;
 mod limits;
@@ -90,6 +91,7 @@ use self::conclude::conclude;
 use self::conflicts::stands_back;
 use self::domains::DomainsResult;
 pub use self::error::ReconcileError;
+use self::federation::FederationResult;
 pub use self::fingerprint::fingerprint;
 use self::integrations::IntegrationsResult;
 use self::limits::LimitsResult;
@@ -142,6 +144,7 @@ struct Done {
     rooms: RoomsResult,
     chat: ChatResult,
     limits: LimitsResult,
+    federation: FederationResult,
     web: WebResult,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
@@ -309,6 +312,8 @@ impl Reconciler {
             .unwrap_or_default();
         let limits = done.note(self.reconcile_limits(ctx).await)?;
         done.limits = limits.unwrap_or_default();
+        let federation = done.note(self.reconcile_federation(ctx).await)?;
+        done.federation = federation.unwrap_or_default();
         let web = done.note(self.reconcile_web(ctx).await)?;
         done.web = web.unwrap_or_default();
         if done.users.changed || done.domains.changed || done.web.changed {
@@ -369,6 +374,7 @@ impl Done {
             || self.rooms.changed
             || self.chat.changed
             || self.limits.changed
+            || self.federation.changed
             || self.web.changed
     }
 }

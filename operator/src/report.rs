@@ -11,7 +11,8 @@ use crate::backup::Told;
 use crate::build::zone_lines;
 use crate::cluster::Cluster;
 use crate::crd::status::{
-    BackupStatus, BridgeStatus, DnsStatus, JitsiStatus, MemberStatus, PlanStatus, XmppClusterStatus,
+    BackupStatus, BridgeStatus, DnsStatus, FederationStatus, JitsiStatus, MemberStatus, PlanStatus,
+    XmppClusterStatus,
 };
 use crate::dns::{DnsFinding, ExternalAddress};
 use crate::keyring;
@@ -21,12 +22,13 @@ use crate::update::{Update, Waits};
 use crate::view::{Group, Pod, View};
 
 /// The conditions that `Ready` needs, if the spec asks for what they are about.
-pub(crate) const SERVED: [&str; 6] = [
+pub(crate) const SERVED: [&str; 7] = [
     "ChatReady",
     "LimitsReady",
     "JitsiReady",
     "DomainsReady",
     "RoomServicesReady",
+    "FederationReady",
     "JitsiProxyReady",
 ];
 
@@ -178,6 +180,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         }),
         backup: found.backup_findings.last.clone(),
         jitsi: jitsi(found),
+        federation: federation(found),
         members,
         bridges,
         dns: DnsStatus {
@@ -204,6 +207,13 @@ pub fn failed(
     });
     status.conditions = conditions::of_failure(cluster.generation, now, reason, message, before);
     status
+}
+
+fn federation(found: &Findings<'_>) -> Option<FederationStatus> {
+    let status = found.view.leader()?.federation.as_ref()?;
+    let mut names: Vec<String> = status.names.iter().map(|it| it.name.clone()).collect();
+    names.sort();
+    Some(FederationStatus { names })
 }
 
 fn jitsi(found: &Findings<'_>) -> Option<JitsiStatus> {

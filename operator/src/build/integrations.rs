@@ -215,7 +215,7 @@ fn certificate(cluster: &Cluster) -> Option<Value> {
         "metadata": cluster.owned_meta(cluster.names.cluster()),
         "spec": {
             "secretName": cluster.names.issued(),
-            "dnsNames": [cluster.spec.domain],
+            "dnsNames": cluster.spec.certificate_names(),
             "privateKey": { "algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always" },
             "issuerRef": {
                 "name": issuer.name,

@@ -3,6 +3,7 @@
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
 //! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
 //! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, the database and the bucket.
+//! With federation, other servers may connect from everywhere, and members may connect to them.
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
 
@@ -11,10 +12,21 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
+use crate::crd::RemoteAddressSpec;
+use crate::federation::network;
 use crate::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
 
 /// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere: OpenShift's listen on 5353, Gardener's on 8053.
 const DNS_PORTS: [u16; 3] = [53, 5353, 8053];
+
+/// The private, shared and link-local networks of IPv4, in which pods, Nodes and the metadata services of clouds are.
+const PRIVATE: [&str; 5] = [
+    "10.0.0.0/8",
+    "100.64.0.0/10",
+    "169.254.0.0/16",
+    "172.16.0.0/12",
+    "192.168.0.0/16",
+];
 
 /// The NetworkPolicy.
 pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
@@ -32,7 +44,7 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
         } } }));
     }
     let public: Vec<Value> = cluster
-        .public_ports()
+        .service_ports()
         .into_iter()
         .map(|(_, number)| port(number))
         .collect();
@@ -57,6 +69,7 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
             .into_iter()
             .map(|number| json!({ "ports": [port(number)] })),
     );
+    egress.extend(to_other_servers(cluster));
     json!({
         "apiVersion": "networking.k8s.io/v1",
         "kind": "NetworkPolicy",
@@ -68,6 +81,33 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
             "egress": egress,
         },
     })
+}
+
+/// An SRV record may name any port. Some network plugins never match a pod by its address, so the usual ports have a rule without one.
+fn to_other_servers(cluster: &Cluster) -> Vec<Value> {
+    let usual = cluster.server_ports();
+    let Some(asked) = cluster
+        .spec
+        .federation
+        .as_ref()
+        .filter(|_| !usual.is_empty())
+    else {
+        return Vec::new();
+    };
+    let mut ports: BTreeSet<u16> = usual.iter().map(|it| it.1).collect();
+    ports.extend(asked.addresses.iter().map(RemoteAddressSpec::port));
+    let mut blocks = vec![
+        json!({ "cidr": "0.0.0.0/0", "except": PRIVATE }),
+        json!({ "cidr": "2000::/3" }),
+    ];
+    let allowed = asked.allowed_networks.iter().filter_map(|it| network(it));
+    blocks.extend(allowed.map(|it| json!({ "cidr": it })));
+    let blocks: Vec<Value> = blocks.iter().map(|it| json!({ "ipBlock": it })).collect();
+    let ports: Vec<Value> = ports.into_iter().map(port).collect();
+    vec![
+        json!({ "ports": ports }),
+        json!({ "ports": [{ "protocol": "TCP" }], "to": blocks }),
+    ]
 }
 
 pub(super) fn dns_ports() -> Vec<Value> {

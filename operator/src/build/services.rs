@@ -118,17 +118,17 @@ pub(super) fn outside(cluster: &Cluster, replicas: i32) -> Vec<Value> {
 #[must_use]
 pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String> {
     let domain = &cluster.spec.domain;
-    let ports = cluster.srv_ports();
-    let owner = |port: &str| format!("_{port}._tcp.{domain}.");
+    let record = |name: &str, port: &'static str| (format!("_{port}._tcp.{name}."), port);
+    let own = cluster.srv_ports().into_iter();
+    let mut records: Vec<_> = own.map(|(port, _)| record(domain, port)).collect();
+    for name in cluster.spec.federated_names() {
+        records.extend(cluster.server_ports().iter().map(|it| record(&name, it.0)));
+    }
     if cluster.spec.exposed() == Expose::None {
-        let line = |(port, _): &(&str, u16)| {
-            format!(
-                "{} 60 IN CNAME {}.",
-                owner(port),
-                cluster.names.srv_of(port)
-            )
+        let line = |(owner, port): &(String, &str)| {
+            format!("{owner} 60 IN CNAME {}.", cluster.names.srv_of(port))
         };
-        return ports.iter().map(line).collect();
+        return records.iter().map(line).collect();
     }
     let mut lines = Vec::new();
     for member in outside {
@@ -141,12 +141,9 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
                 target
             }
         };
-        for (port, _) in &ports {
+        for (owner, port) in &records {
             if let Some(number) = member.port(port) {
-                lines.push(format!(
-                    "{} 60 IN SRV 10 10 {number} {target}.",
-                    owner(port)
-                ));
+                lines.push(format!("{owner} 60 IN SRV 10 10 {number} {target}."));
             }
         }
     }
@@ -154,7 +151,7 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
 }
 
 fn public_ports(cluster: &Cluster) -> Vec<Value> {
-    let ports = cluster.public_ports().into_iter();
+    let ports = cluster.service_ports().into_iter();
     ports.map(|(name, number)| port(name, number)).collect()
 }
 

@@ -1,5 +1,6 @@
 //! Objects as they were read and approved: `golden/*.yaml`. `UPDATE_GOLDEN=1` writes them anew, to be read again.
 
+mod federation;
 mod files;
 mod jitsi;
 
@@ -19,6 +20,7 @@ pub(crate) fn cluster(which: &str) -> Cluster {
         "exposed" => include_str!("../../../deploy/examples/exposed.yaml"),
         "full" => include_str!("../../../deploy/examples/full.yaml"),
         "browsers" => include_str!("../../../deploy/examples/browsers.yaml"),
+        "federation" => include_str!("../../../deploy/examples/federation.yaml"),
         "jitsi" => include_str!("../../../deploy/examples/jitsi/kubernetes/xmppcluster.yaml"),
         other => panic!("no example {other}"),
     };

@@ -50,6 +50,9 @@ pub struct XmppClusterStatus {
     /// Status of Jitsi Meet. Present after `spec.jitsi` has been applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiStatus>,
+    /// Status of federation. Present while federation is enabled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub federation: Option<FederationStatus>,
     /// The members, in the order of their ordinals.
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -119,6 +122,14 @@ pub struct JitsiStatus {
     pub jicofo: bool,
     /// Number of videobridges that are connected.
     pub videobridges: i32,
+}
+
+/// Status of federation.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", default)]
+pub struct FederationStatus {
+    /// The domains, room services and bridges that federate, sorted.
+    pub names: Vec<String>,
 }
 
 /// Status of a member.
@@ -195,7 +206,7 @@ pub struct DnsStatus {
     pub srv: String,
     /// Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
     /// domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
-    /// Kubernetes cluster.
+    /// Kubernetes cluster. With `spec.federation`, the list includes the records for other XMPP servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zone: Vec<String>,
 }

@@ -502,6 +502,21 @@ fn domains_and_jitsi_that_cannot_work_are_refused() {
             "exactly one of",
         ),
         (
+            vec![("/spec/federation", json!({ "allow": ["a.test"] }))],
+            "allow needs a mode",
+        ),
+        (
+            vec![(
+                "/spec/federation",
+                json!({ "domains": [{ "name": "b.test", "allow": ["a.test"] }] }),
+            )],
+            "allow needs a mode",
+        ),
+        (
+            vec![("/spec/federation", json!({ "blocked": ["*.a.test"] }))],
+            "must match",
+        ),
+        (
             tokens(json!({ "jwksUrl": "https://me:secret@a.test" })),
             "must match",
         ),

@@ -146,6 +146,7 @@ const FIXES: [(&str, &str, Severity, &str); 16] = [
     ),
     ("WebReady", "False", Severity::Warning, FOLLOW),
     ("ChatReady", "False", Severity::Fault, FOLLOW),
+    ("FederationReady", "False", Severity::Fault, FOLLOW),
     ("DomainsReady", "False", Severity::Fault, FOLLOW),
     ("RoomServicesReady", "False", Severity::Fault, FOLLOW),
     ("JitsiReady", "False", Severity::Fault, FOLLOW),

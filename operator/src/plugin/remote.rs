@@ -178,16 +178,23 @@ fn pack(directory: &Path) -> io::Result<File> {
 /// Replaces the argument that names an input file with `-`, and returns the file.
 fn take_file(arguments: &mut [String]) -> Option<PathBuf> {
     let is_import = arguments.starts_with(&words(&["user", "import"]));
+    let option = match arguments.starts_with(&words(&["federation"])) {
+        true => "--file",
+        false => "--password-file",
+    };
     let mut is_next = false;
     for argument in arguments.iter_mut().skip(2) {
-        if let Some(file) = argument.strip_prefix("--password-file=").map(PathBuf::from) {
-            "--password-file=-".clone_into(argument);
+        if let Some(file) = argument
+            .strip_prefix(&format!("{option}="))
+            .map(PathBuf::from)
+        {
+            *argument = format!("{option}=-");
             return Some(file);
         }
         if is_next || (is_import && !argument.starts_with("--") && argument != "-h") {
             return Some(std::mem::replace(argument, "-".to_owned()).into());
         }
-        is_next = argument == "--password-file";
+        is_next = argument == option;
     }
     None
 }
@@ -230,6 +237,16 @@ fn managed(spec: &XmppClusterSpec, arguments: &[String]) -> Option<&'static str>
         ["user", "reset-password", ..] if spec.manages_users() => Some(
             "if a usersFrom Secret lists this user, the operator replaces the chosen password when that entry changes, and after a restore.",
         ),
+        ["federation", "unblock", ..]
+            if spec
+                .federation
+                .as_ref()
+                .is_some_and(|it| !it.blocked.is_empty()) =>
+        {
+            Some(
+                "if spec.federation.blocked lists this domain, the operator blocks it again. Delete the entry instead.",
+            )
+        }
         ["room", "service"] | ["room", "service", "list" | "show", ..] => None,
         ["room", "serve" | "service" | "enable" | "disable", ..] => Some(
             "the operator reverts changes to room services that the XmppCluster defines. Edit spec.rooms or spec.roomServices instead.",
@@ -258,6 +275,11 @@ mod tests {
             (
                 "user import --replace p",
                 "user import --replace -",
+                Some("p"),
+            ),
+            (
+                "federation block --file p",
+                "federation block --file -",
                 Some("p"),
             ),
             ("user import -h", "user import -h", None),

@@ -18,7 +18,10 @@ Examples:
 ";
 
 const GROUPS: [(&str, &[&str]); 4] = [
-    ("Cluster", &["status", "web", "bridge", "transfer-leader"]),
+    (
+        "Cluster",
+        &["status", "web", "bridge", "federation", "transfer-leader"],
+    ),
     (
         "Users and data",
         &["user", "room", "import", "backup", "erasure", "abuse"],

@@ -32,6 +32,7 @@ pub(super) fn conclude<'a>(
     backup_findings.told.extend(done.rooms.told);
     backup_findings.told.extend(done.domains.told);
     backup_findings.told.extend(done.chat.told);
+    backup_findings.told.extend(done.federation.told);
     backup_findings
         .told
         .extend(store_condition(&cluster.names, &ctx.view));

@@ -43,6 +43,14 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             let what = refusal.map(|refusal| (refusal.reason, &refusal.from));
             (&bridge.name, what).hash(&mut hasher);
         }
+        if let Some(federation) = &node.federation {
+            for name in &federation.names {
+                (&name.name, name.lacks_certificate).hash(&mut hasher);
+            }
+            for port in &federation.ports {
+                port.error.is_some().hash(&mut hasher);
+            }
+        }
         for stranger in &node.strangers {
             stranger.name.hash(&mut hasher);
         }

@@ -30,6 +30,8 @@ pub(super) struct Remembered {
     pub(super) reconciled_limits: Option<u64>,
     /// Summary of wanted and existing web accounts when they were last found equal.
     pub(super) reconciled_web: Option<String>,
+    /// Summary of wanted and existing federation settings when they were last found equal.
+    pub(super) reconciled_federation: Option<String>,
     /// The cluster's configuration when it was last searched for domains and room services that the operator has removed.
     pub(super) removals_checked: Option<String>,
     /// The recent trials of directories.
@@ -58,7 +60,7 @@ impl Remembered {
         (self.reconciled_bridges, self.reconciled_users) = (None, None);
         (self.reconciled_limits, self.removals_checked) = (None, None);
         (self.rooms, self.chat) = (KnownRooms::default(), KnownChat::default());
-        self.reconciled_web = None;
+        (self.reconciled_web, self.reconciled_federation) = (None, None);
         self.sent.clear();
     }
 }

@@ -11,6 +11,8 @@ mod domains;
 #[cfg(target_os = "linux")]
 mod erasure;
 #[cfg(target_os = "linux")]
+mod federation;
+#[cfg(target_os = "linux")]
 mod fields;
 #[cfg(target_os = "linux")]
 mod jitsi;

@@ -19,6 +19,7 @@ const FAULTS: [(&str, &str); 24] = [
     ("DnsPublished", "False"),
     ("DomainsReady", "False"),
     ("ErasurePending", "True"),
+    ("FederationReady", "False"),
     ("JitsiConnected", "False"),
     ("JitsiProxyReady", "False"),
     ("JitsiReady", "False"),

@@ -123,6 +123,7 @@ groups:
   - at: &cas
       tls.bridgeCA: {}
       clients.clientCA: {}
+      federation.ca: {}
       chat.postgresql.ca: {chat.postgresql.secretName: db1}
       chat.upload.s3.ca: {chat.upload.s3: {bucket: first, credentialsRef: {name: one}}}
       backup.s3.ca: {backup: {schedule: "0 3 * * *", passphraseRef: {name: one}, s3: {bucket: first}}}
@@ -394,6 +395,33 @@ groups:
       s3.ca.secretRef.key: other.crt
       s3.ca.configMapRef.name: tls2
       s3.ca.configMapRef.key: other.crt
+
+  # Federation
+  - at: {federation: {}}
+    rows: {mode: Push}
+  - at: {federation: {}}
+    given:
+      mode: List
+      domains: [{name: a.test, mode: List}]
+      addresses: [{domain: b.test, host: one.b.test}]
+    rows:
+      allow: [b.test]
+      push: true
+      rejectStrangers: true
+      domains.0.name: c.test
+      domains.0.mode: Disabled
+      domains.0.allow: [b.test]
+      domains.0.push: true
+      domains.0.rejectStrangers: true
+      roomServices: [conference.example.test]
+      bridges: [cb1]
+      blocked: [spam.test]
+      abuseAddress: "mailto:abuse@example.test"
+      allowedNetworks: [10.0.0.0/8]
+      addresses.0.domain: c.test
+      addresses.0.host: two.b.test
+      addresses.0.port: 443
+      addresses.0.directTLS: true
 
   # Web pages
   - at: {web: {}}

@@ -1,13 +1,15 @@
 //! The replicated state of the member of these tests. Requests change it as they do that of a node, and it notes what they erase.
 
+mod federation;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::{Value, json};
 use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
-    AdminError, DirectoryFault, DirectoryStatus, DomainStatus, ErasureStatus, ErasureTarget,
-    ErrorCode, JitsiStatus, PendingErasure,
+    AdminError, Contacts, DirectoryFault, DirectoryStatus, DomainStatus, ErasureStatus,
+    ErasureTarget, ErrorCode, Federation, JitsiStatus, PendingErasure,
 };
 use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
 use xmpp_node_api::time::Timestamp;
@@ -50,6 +52,9 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) limits: BTreeMap<String, u64>,
     pub(in crate::reconcile) expected_users: Option<u32>,
     pub(in crate::reconcile) web: BTreeMap<String, Value>,
+    pub(in crate::reconcile) federation: Federation,
+    pub(in crate::reconcile) blocked: BTreeSet<String>,
+    pub(in crate::reconcile) contacts: Contacts,
 }
 
 impl State {
@@ -60,6 +65,9 @@ impl State {
         fields: &Value,
     ) -> Result<Value, AdminError> {
         let held = &self.settings;
+        if let Some(shown) = held.show_federation(request) {
+            return Ok(shown);
+        }
         let users = |names: Vec<&String>| -> Vec<Value> {
             let user = |name| json!({ "name": name, "jid": "", "resources": [], "keys": [], "devices": [], "waiting": 0 });
             names.into_iter().map(user).collect()
@@ -85,6 +93,11 @@ impl State {
             "try_directory" => {
                 let fails = self.directories_fail || fields.to_string().contains("typo");
                 json!({ "faults": Vec::from_iter(fails.then(fault)) })
+            }
+            "change_federation" | "block_domains" | "unblock_domains" | "set_contacts" => {
+                self.settings.change_federation(request, fields)?;
+                self.index += 1;
+                json!({})
             }
             "schedule_erasure" | "remove_domain" if self.has_users(name) => {
                 return Err(AdminError::new(ErrorCode::Conflict, "it has users"));

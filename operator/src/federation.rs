@@ -1,0 +1,253 @@
+//! Turns `spec.federation` into the settings of the cluster, and judges what the members report. Pure.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::{
+    Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress,
+};
+use xmpp_node_api::status::NodeStatus;
+
+use crate::cluster::Cluster;
+use crate::crd::{Expose, FederatedDomain, FederationModeKind};
+use crate::domains::Fault;
+use crate::keyring::{Secrets, read_ca};
+
+/// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves the one in `held`.
+pub(crate) fn wanted(
+    cluster: &Cluster,
+    secrets: &Secrets,
+    held: &Federation,
+) -> (Federation, Vec<Fault>) {
+    let (spec, mut faults) = (&cluster.spec, Vec::new());
+    let Some(asked) = &spec.federation else {
+        return (Federation::default(), faults);
+    };
+    let domains = spec.federated_domains().into_iter();
+    let mut wanted = Federation {
+        domains: domains.map(|it| (it.name.clone(), policy(it))).collect(),
+        room_services: asked.room_services.iter().cloned().collect(),
+        bridges: asked
+            .bridges
+            .iter()
+            .map(|it| format!("{it}.{}", spec.domain))
+            .collect(),
+        ..Federation::default()
+    };
+    if let Some(ca) = &asked.ca {
+        wanted.ca = read_ca(ca, secrets).unwrap_or_else(|(reason, what)| {
+            let (kind, name, _) = ca.place();
+            faults.push((reason, format!("spec.federation.ca: {kind} {name}: {what}")));
+            held.ca.clone()
+        });
+    }
+    for text in &asked.allowed_networks {
+        match network(text) {
+            Some(network) => drop(wanted.allowed_networks.insert(network)),
+            None => faults.push((
+                "InvalidSpec",
+                format!(
+                    "spec.federation.allowedNetworks: {text} is not a network such as 10.0.0.0/8"
+                ),
+            )),
+        }
+    }
+    for entry in &asked.addresses {
+        let (domain, direct_tls) = (entry.domain.clone(), entry.direct_tls);
+        match HostPort::new(&entry.host.to_ascii_lowercase(), entry.port()) {
+            Ok(address) => drop(wanted.addresses.insert(
+                domain,
+                RemoteAddress {
+                    address,
+                    direct_tls,
+                },
+            )),
+            Err(error) => faults.push((
+                "InvalidSpec",
+                format!("spec.federation.addresses: the host of {domain}: {error}"),
+            )),
+        }
+    }
+    (wanted, faults)
+}
+
+fn policy(domain: FederatedDomain) -> FederationPolicy {
+    FederationPolicy {
+        mode: match domain.mode {
+            Some(FederationModeKind::Disabled) => FederationMode::Off,
+            Some(FederationModeKind::Push) => FederationMode::Push,
+            Some(FederationModeKind::List) => FederationMode::List,
+            Some(FederationModeKind::Open) | None => FederationMode::Open,
+        },
+        allow: domain.allow.into_iter().collect(),
+        push: domain.push,
+        reject_strangers: domain.reject_strangers,
+    }
+}
+
+/// A network in canonical form, which members and the API server accept.
+pub(crate) fn network(text: &str) -> Option<String> {
+    let (address, length) = text.split_once('/')?;
+    let length: u32 = length.parse().ok()?;
+    let first: IpAddr = match address.parse::<IpAddr>().ok()? {
+        IpAddr::V4(it) => {
+            let mask = u32::MAX
+                .checked_shl(32_u32.checked_sub(length)?)
+                .unwrap_or(0);
+            Ipv4Addr::from(it.to_bits() & mask).into()
+        }
+        IpAddr::V6(it) if it.to_ipv4_mapped().is_some() => return None,
+        IpAddr::V6(it) => {
+            let mask = u128::MAX
+                .checked_shl(128_u32.checked_sub(length)?)
+                .unwrap_or(0);
+            Ipv6Addr::from(it.to_bits() & mask).into()
+        }
+    };
+    Some(format!("{first}/{length}"))
+}
+
+/// Splits a change that was refused as a whole, so that one wrong name does not keep the rest, such as a stricter mode, from taking effect.
+pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
+    let none = FederationChange::default;
+    let mut all = vec![
+        FederationChange {
+            ca: change.ca,
+            ..none()
+        },
+        FederationChange {
+            allowed_networks: change.allowed_networks,
+            ..none()
+        },
+    ];
+    all.extend(change.addresses.into_iter().map(|it| FederationChange {
+        addresses: [it].into(),
+        ..none()
+    }));
+    all.extend(change.domains.into_iter().map(|it| FederationChange {
+        domains: [it].into(),
+        ..none()
+    }));
+    all.extend(change.room_services.into_iter().map(|it| FederationChange {
+        room_services: [it].into(),
+        ..none()
+    }));
+    all.extend(change.bridges.into_iter().map(|it| FederationChange {
+        bridges: [it].into(),
+        ..none()
+    }));
+    all.retain(|it| *it != none());
+    all
+}
+
+/// What keeps other servers from connecting to a member.
+pub(crate) fn member_fault(cluster: &Cluster, members: &[&NodeStatus]) -> Option<Fault> {
+    members.iter().find_map(|node| {
+        let (member, status) = (&node.name, node.federation.as_ref()?);
+        let mut closed = status
+            .ports
+            .iter()
+            .filter_map(|it| Some((it.address, it.error.as_ref()?)));
+        if let Some((address, error)) = closed.next() {
+            let message = format!(
+                "{member} cannot listen on {address}: {error}; check that no sidecar uses this port"
+            );
+            return Some(("PortClosed", message));
+        }
+        let name = &status.names.iter().find(|it| it.lacks_certificate)?.name;
+        let spec = &cluster.spec;
+        let fix = match (
+            spec.certificate_names().contains(name),
+            spec.issuer(),
+            spec.tls_secret(),
+        ) {
+            (false, ..) => {
+                "add the name to the certificate of its domain in spec.domains".to_owned()
+            }
+            (true, Some(_), _) => format!(
+                "wait for cert-manager, or check the Certificate {}",
+                cluster.names.cluster()
+            ),
+            (true, None, Some(secret)) => {
+                format!("add the name to the certificate in Secret {secret}")
+            }
+            (true, None, None) => {
+                "the operator has issued one, which the kubelet delivers within two minutes"
+                    .to_owned()
+            }
+        };
+        Some((
+            "CertificateWrongName",
+            format!("{member} has no certificate for {name}: {fix}"),
+        ))
+    })
+}
+
+/// The message of the condition if nothing fails, with what public servers would still need.
+pub(crate) fn summary(cluster: &Cluster) -> String {
+    let spec = &cluster.spec;
+    let names = Vec::from_iter(spec.federated_names());
+    if names.is_empty() {
+        return "federation is disabled for all domains".to_owned();
+    }
+    let mut message = format!("federation is enabled for {}", names.join(", "));
+    if spec.exposed() == Expose::None {
+        message += "; servers outside Kubernetes can connect only if you set spec.expose";
+    }
+    if spec.tls_secret().is_none() {
+        message += "; public servers do not trust the operator's CA, so set spec.tls.issuerRef or spec.tls.secretRef for them";
+    }
+    message
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::status::{FederatedName, FederationPort, FederationStatus};
+
+    use super::*;
+    use crate::build::tests::cluster;
+    use crate::plan::tests::node;
+
+    #[test]
+    fn a_network_has_one_form() {
+        for (text, expected) in [
+            ("10.1.2.3/8", Some("10.0.0.0/8")),
+            ("10.1.2.3/32", Some("10.1.2.3/32")),
+            ("10.1.2.3/0", Some("0.0.0.0/0")),
+            ("FD00:0::1/8", Some("fd00::/8")),
+            ("10.1.2.3/33", None),
+            ("::ffff:10.0.0.0/104", None),
+            ("10.1/8", None),
+        ] {
+            assert_eq!(network(text).as_deref(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_missing_name_or_a_closed_port_names_its_member() {
+        let (cluster, mut member) = (cluster("federation"), node("xmpp-0", 1, true, true, &[]));
+        assert_eq!(member_fault(&cluster, &[&member]), None);
+        let mut status = FederationStatus::default();
+        status.names.push(FederatedName {
+            name: "conference.example.test".to_owned(),
+            lacks_certificate: true,
+            ..FederatedName::default()
+        });
+        member.federation = Some(Box::new(status.clone()));
+        let message = "xmpp-0 has no certificate for conference.example.test: wait for cert-manager, or check the Certificate xmpp";
+        assert_eq!(
+            member_fault(&cluster, &[&member]),
+            Some(("CertificateWrongName", message.to_owned()))
+        );
+        status.ports.push(FederationPort {
+            address: ([0, 0, 0, 0], 5269).into(),
+            direct_tls: false,
+            error: Some("in use".to_owned()),
+        });
+        member.federation = Some(Box::new(status));
+        assert_eq!(
+            member_fault(&cluster, &[&member]).map(|it| it.0),
+            Some("PortClosed")
+        );
+    }
+}
