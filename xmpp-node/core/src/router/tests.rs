@@ -28,6 +28,7 @@ mod remote;
 mod remote_contacts;
 mod renames;
 mod rooms;
+mod routes;
 mod routing;
 mod second_domain;
 mod sessions;

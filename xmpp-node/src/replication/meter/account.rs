@@ -58,7 +58,7 @@ impl Class {
             Self::Guest(_) => (1000, 10),
             Self::Program => (10, 200),
             Self::Remote => (8, 200),
-            Self::AllRemote => (4, 400),
+            Self::AllRemote => (3, 1000),
         };
         Rate {
             one_in,
@@ -118,8 +118,10 @@ impl Account {
 
     /// Pays for a command that this node has proposed, or `other_node`.
     pub(crate) fn charge(&self, cost: Cost, other_node: Option<u64>, now: Instant) {
-        let at_origin = self.origin.as_ref().is_some_and(|it| it.pay(cost, now));
-        if self.pay(cost, now) || at_origin {
+        let in_debt = self.pay(cost, now);
+        // The slow lane bounds a throttled remote domain. It must not get all others throttled.
+        let origin = self.origin.as_ref().filter(|_| self.is_guest() || !in_debt);
+        if origin.is_some_and(|it| it.pay(cost, now)) || in_debt {
             self.shared.lane.charge(cost.total(), other_node, now);
         }
     }

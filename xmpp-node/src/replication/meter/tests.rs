@@ -99,6 +99,21 @@ async fn only_who_has_caused_the_work_is_throttled_and_only_for_a_while() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn one_remote_domain_cannot_get_others_throttled_and_many_have_a_common_limit() {
+    let (meter, router) = (Meter::default(), Router::new());
+    let spend = |remote: &str, times| {
+        let account = meter.open(&router, &federation::party_name(remote));
+        (0..times).for_each(|_| account.charge(cost(MS), None, Instant::now()));
+        request(&account).is_throttled()
+    };
+    assert!(spend("spam.test", 5000));
+    assert!(spend("new.spam.test", 0));
+    assert!(!spend("remote.test", 100));
+    let throttled = (0..9).map(|it| spend(&format!("{it}.test"), 150));
+    assert_eq!(throttled.filter(|it| !it).count(), 4);
+}
+
+#[tokio::test(start_paused = true)]
 async fn windows_bound_the_requests_in_flight() {
     let meter = Meter::default();
     let in_flight = |account: &dyn Fn(u64) -> Arc<Account>, round_trip| {

@@ -1,0 +1,179 @@
+//! Neither another server nor a local user takes what others need.
+
+use super::*;
+use crate::modules::archive;
+
+/// Routes have 1 MiB together.
+fn small() -> Place {
+    open_with(Limits {
+        state_bytes: 4 << 20,
+        ..Limits::default()
+    })
+}
+
+/// A message of 4 KiB.
+fn large(from: &str, to: &str) -> String {
+    let body = "b".repeat(4096);
+    format!("<message from='{from}' to='{to}' id='l' type='chat'><body>{body}</body></message>")
+}
+
+fn has_error(place: &Place, remote: &str, text: &str) -> bool {
+    let mut replies = place.harness.routed(DOMAIN, remote).into_iter();
+    replies.any(|it| it.contains(text))
+}
+
+#[test]
+fn a_party_is_the_registered_part_of_a_domain() {
+    for (domain, party) in [
+        ("example.org", "*.example.org"),
+        ("a.b.example.org", "*.example.org"),
+        ("chat.example.co.uk", "*.example.co.uk"),
+        ("chat.example.de", "*.example.de"),
+        ("chat.co.org", "*.co.org"),
+        ("co.uk", "*.co.uk"),
+        ("intranet", "*.intranet"),
+    ] {
+        assert_eq!(federation::party_name(domain), party);
+    }
+}
+
+#[test]
+fn a_server_that_takes_no_replies_leaves_space_for_others_with_all_its_subdomains() {
+    let mut place = small();
+    let id = "i".repeat(2000);
+    for number in 0..40 {
+        let from = format!("{number}.spam.test");
+        let ping = format!("<iq from='{from}' to='{DOMAIN}' type='get' id='{id}'>{PING}</iq>");
+        place
+            .harness
+            .receive_on(1, (DOMAIN, &from), &[ping.as_str(); 20]);
+    }
+    let router = &place.harness.router;
+    let Budget { used, limit } = router.route_budget();
+    assert!((limit / 3..=limit * 2 / 5).contains(&used), "{used}");
+    assert_eq!(router.state_budget().used, 0, "users lose no space");
+    send_all(&mut place, "ann", (0..20).map(|_| large(&full("ann"), BOB)));
+    assert_eq!(queued(&place, REMOTE).len(), 20);
+}
+
+#[test]
+fn a_user_who_writes_to_many_dead_servers_leaves_space_for_other_users() {
+    let mut place = small();
+    let flood = (0..300).map(|it| large(&full("bob"), &format!("eve@dead{}.test", it % 50)));
+    send_all(&mut place, "bob", flood);
+    assert!(last_text(&place, "bob").contains("one user in the budget `routes`"));
+    send_all(&mut place, "ann", (0..10).map(|_| large(&full("ann"), BOB)));
+    assert_eq!(queued(&place, REMOTE).len(), 10);
+}
+
+#[test]
+fn one_user_cannot_fill_the_queue_of_a_route() {
+    let mut place = open_with(Limits {
+        queue_stanzas: 80,
+        ..Limits::default()
+    });
+    send_all(
+        &mut place,
+        "bob",
+        (0..80).map(|_| chat(&full("bob"), BOB, "b")),
+    );
+    assert!(last_text(&place, "bob").contains("share of one sender"));
+    write(&mut place, BOB, "a");
+    assert_eq!(returned(&mut place), NONE);
+    place.harness.take_routed(DOMAIN, REMOTE);
+    assert!(!place.harness.router.has_leases());
+}
+
+#[test]
+fn a_user_opens_a_limited_number_of_routes_in_an_hour() {
+    let mut place = open();
+    let to = |number| format!("eve@server{number}.test");
+    send_all(
+        &mut place,
+        "ann",
+        (0..513).map(|it| chat(&full("ann"), &to(it), "1")),
+    );
+    assert!(last_text(&place, "ann").contains("too many new servers"));
+    write(&mut place, &to(0), "known");
+    assert_eq!(returned(&mut place), ["1!resource-constraint"]);
+    place.send("bob", &chat(&full("bob"), &to(600), "1"));
+    place.harness.wait(3600);
+    write(&mut place, &to(601), "later");
+    assert_eq!(place.harness.router.route_count(), 514);
+}
+
+#[test]
+fn the_subdomains_of_one_domain_get_a_part_of_all_routes() {
+    let mut place = open();
+    for user in ["ann", "bob"] {
+        let to = |number| format!("eve@{user}{number}.spam.test");
+        send_all(
+            &mut place,
+            user,
+            (0..500).map(|it| chat(&full(user), &to(it), "1")),
+        );
+    }
+    let router = &place.harness.router;
+    assert_eq!(router.route_count(), MAX_ROUTES / 9);
+    let admitted =
+        ["new.spam.test", "ann0.spam.test", REMOTE].map(|it| router.admits_remote(DOMAIN, it));
+    assert_eq!(admitted, [Err(Inadmissible::Full), Ok(()), Ok(())]);
+}
+
+#[test]
+fn all_names_at_a_remote_domain_count_as_one_sender_in_the_queue_of_a_client() {
+    let mut place = open_with(Limits {
+        queue_stanzas: 80,
+        ..Limits::default()
+    });
+    let spam = |number| format!("eve@{number}.spam.test");
+    for number in 0..80 {
+        let result = format!(
+            "<iq from='{}' to='{}' type='result' id='r'/>",
+            spam(number),
+            full("ann")
+        );
+        place.harness.receive(&[&result]);
+    }
+    let waiting = place.harness.session(session("ann")).queue.len();
+    assert!((40..=50).contains(&waiting), "{waiting}");
+    place.harness.receive(&[&chat(BOB, &full("ann"), "1")]);
+    assert_eq!(returned(&mut place).last().map(String::as_str), Some("1"));
+}
+
+#[test]
+fn remote_domains_have_daily_quotas_unless_they_are_on_the_allow_list() {
+    let mut place = open();
+    place.harness.start_store();
+    let settings = archive::Settings {
+        is_on: true,
+        days: None,
+        daily_bytes: Some(10_000),
+    };
+    let set = archive::Command::Set(settings);
+    place.harness.propose(1, &set.into());
+    let allow = Change::Allow(DOMAIN.to_owned(), REMOTE.to_owned(), true);
+    place.harness.change_federation(vec![allow]);
+    let delivered = |place: &mut Place, remote: &str, count| {
+        let message = large(&format!("eve@{remote}"), &full("ann"));
+        place.harness.receive(&vec![message.as_str(); count]);
+        returned(place).len()
+    };
+    assert_eq!(delivered(&mut place, REMOTE, 50), 50);
+    assert!((8..=9).contains(&delivered(&mut place, "a.spam.test", 12)));
+    assert!(has_error(
+        &place,
+        "a.spam.test",
+        "for your server is used up"
+    ));
+    assert_eq!(delivered(&mut place, "b.spam.test", 1), 0);
+    for remote in ["one.test", "two.test", "three.test"] {
+        assert!(delivered(&mut place, remote, 9) >= 8, "{remote}");
+    }
+    assert!(delivered(&mut place, "four.test", 9) <= 4);
+    assert!(has_error(
+        &place,
+        "four.test",
+        "for other servers is used up"
+    ));
+}
