@@ -27,6 +27,8 @@ impl Release {
     pub const SIZES: Self = Self::new(0, 4, 0);
     /// The first release that pings chat clients less often, unless its configuration sets a time.
     pub const PHONES: Self = Self::new(0, 4, 0);
+    /// The first release that knows the section `[federation]`.
+    pub const FEDERATION: Self = Self::new(0, 4, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

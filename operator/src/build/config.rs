@@ -32,6 +32,17 @@ pub(super) fn config_map(
     cas: &Cas,
     release: Option<Release>,
 ) -> anyhow::Result<(Value, String)> {
+    let has_section = cluster
+        .spec
+        .config
+        .as_ref()
+        .is_some_and(|it| it.contains_key("federation"));
+    if let Some(release) = release.filter(|it| has_section && *it < Release::FEDERATION) {
+        anyhow::bail!(
+            "spec.config.federation: members of release {release} would not start with this section: remove it, or upgrade to release {} or later",
+            Release::FEDERATION
+        );
+    }
     let mut files = Map::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);

@@ -2,12 +2,12 @@
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use toml::{Table, Value};
-use xmpp_node_api::config::Config;
+use xmpp_node_api::config::File;
 
 use crate::cluster::Cluster;
 
 /// Sections and keys that other objects of the cluster must agree with, each with what to do in its place.
-const OWNED: [(&str, &str); 19] = [
+const OWNED: [(&str, &str); 21] = [
     ("node", "see spec.storage"),
     ("xmpp", "see spec.domain and spec.expose"),
     ("component.listen", "see spec.expose"),
@@ -25,6 +25,8 @@ const OWNED: [(&str, &str); 19] = [
     ("clients.client_ca", "see spec.clients.clientCA"),
     ("clients.token.key", "see spec.clients.token"),
     ("clients.token.jwks", "see spec.clients.token"),
+    ("federation.listen", "see spec.federation"),
+    ("federation.direct_listen", "see spec.federation"),
     ("peer", "remove it"),
     ("admin", "remove it"),
     ("metrics", "remove it"),
@@ -49,7 +51,7 @@ pub(super) fn applied(cluster: &Cluster, text: String) -> anyhow::Result<String>
         merge(&mut all, section, section, value)?;
     }
     let text = toml::to_string(&all)?;
-    let config: Config = serde_path_to_error::deserialize(all)
+    let config: File = serde_path_to_error::deserialize(all)
         .map_err(|error| anyhow!("spec.config.{}: {}", error.path(), error.inner().message()))?;
     match config.faults().first() {
         Some(fault) => bail!("spec.config.{}: {}", fault.key, fault.reason),
@@ -91,8 +93,8 @@ fn merge(
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use xmpp_node_api::config::Config;
 
-    use super::Config;
     use crate::build::tests::cluster;
     use crate::build::{Inputs, objects};
 

@@ -118,7 +118,7 @@ fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
 
 const FOLLOW: &str = "fix the problem described in the message; the operator retries automatically";
 /// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 16] = [
+const FIXES: [(&str, &str, Severity, &str); 17] = [
     (
         "Available",
         "False",

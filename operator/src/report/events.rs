@@ -8,7 +8,7 @@ use crate::crd::status::XmppClusterStatus;
 
 /// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
 /// event itself.
-const FAULTS: [(&str, &str); 24] = [
+const FAULTS: [(&str, &str); 25] = [
     ("Available", "False"),
     ("BackupsReady", "False"),
     ("CapacityAvailable", "False"),

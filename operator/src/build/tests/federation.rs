@@ -60,6 +60,36 @@ fn federation_adds_ports_and_rules_but_changes_no_pod() {
 }
 
 #[test]
+fn the_section_of_the_node_file_is_checked_and_needs_its_release() {
+    for (image, section, expected) in [
+        ("xmpp-node:0.4.0", json!({ "streams": 10 }), ""),
+        (
+            "xmpp-node:0.3.0",
+            json!({ "streams": 10 }),
+            "spec.config.federation",
+        ),
+        (
+            "xmpp-node:0.4.0",
+            json!({ "streams": 0 }),
+            "spec.config.federation.streams",
+        ),
+        (
+            "xmpp-node:0.4.0",
+            json!({ "listen": "off" }),
+            "spec.config.federation.listen",
+        ),
+    ] {
+        let mut cluster = cluster("federation");
+        cluster.spec.image = Some(image.to_owned());
+        cluster.spec.config = json!({ "federation": section }).as_object().cloned();
+        let error = objects(&cluster, &Inputs::default())
+            .err()
+            .map(|it| it.to_string());
+        assert_eq!(error.unwrap_or_default().split(':').next(), Some(expected));
+    }
+}
+
+#[test]
 fn each_federated_name_gets_srv_records_and_a_place_in_the_certificate() {
     let mut cluster = cluster("federation");
     let mut member = outside("xmpp-0", "lb.example.net", &[]);

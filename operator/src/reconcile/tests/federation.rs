@@ -1,7 +1,10 @@
 //! Federation follows `spec.federation`, restarts no pod, and leaves alone what administrators have blocked.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use xmpp_node_api::admin::{Federation, FederationMode};
+use xmpp_node_client::issue::Facts;
 
 use super::domains::{requests, started};
 use super::member::Member;
@@ -61,6 +64,19 @@ async fn the_field_switches_federation_on_and_off() {
     assert_eq!(left.federation, Federation::default());
     assert!(left.blocked.iter().eq(["manual.test"]) && left.contacts.is_empty());
     assert!(world.server.get("configmaps", "xmpp-cluster")["data"]["federation"].is_null());
+}
+
+#[tokio::test]
+async fn the_generated_certificate_follows_the_opened_room_services() {
+    let (mut world, member) = started("127.88.0.73").await;
+    member.state().level = 6;
+    for services in [vec!["rooms.test"], Vec::new()] {
+        edit(&mut world, json!({ "roomServices": services })).await;
+        let secret = world.server.get("secrets", "xmpp-certificate");
+        let pem = STANDARD.decode(secret["data"]["tls.crt"].as_str().expect("a certificate"));
+        let facts = Facts::read(pem.expect("base64").as_slice()).expect("a certificate");
+        assert_eq!(facts.covers("rooms.test"), !services.is_empty());
+    }
 }
 
 #[tokio::test]
