@@ -94,16 +94,17 @@ pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event
             elsewhere.push(jid);
         }
     }
-    let remote = contacts.iter().flat_map(|contact| {
-        let clients = caps::remote_clients(cx, owner, contact);
-        clients.filter(move |(client, interests)| {
-            let is_covered = |it: &String| it == contact || it == *client;
-            interests.contains(name)
+    for contact in &contacts {
+        for (client, interests) in caps::remote_clients(cx, owner, contact) {
+            let is_covered = |it: &String| it == contact || it == client;
+            if interests.contains(name)
                 && !node.subscribers.iter().any(is_covered)
                 && may_read(cx, owner, node, client)
-        })
-    });
-    elsewhere.extend(remote.filter_map(|(client, _)| Jid::from_normalized(client).ok()));
+            {
+                elsewhere.extend(Jid::from_normalized(client).ok());
+            }
+        }
+    }
     sessions.retain(may_have);
     let event = element("event").ns(EVENT).child(event);
     send_to_clients(cx, owner, sessions, &event);
