@@ -38,6 +38,13 @@ impl Links {
     /// Appends what each of [`STEPS`] has shown, as far as that is known.
     async fn try_steps(&self, pair: Pair<'_>, details: &mut Vec<String>) -> Result<(), Failure> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
+        // A domain that federates only for push accepts streams only from domains to which it has a route. Dialback needs one too.
+        let route = SessionId::of_route(pair.local, pair.remote);
+        let step = RouteStep::Trial {
+            local: pair.local.to_owned(),
+            remote: pair.remote.to_owned(),
+        };
+        self.proposals.propose(&Command::Route { route, step });
         let discovered = self.discover(pair.remote).await?;
         let count = discovered.candidates.len();
         details.extend([describe(&discovered), format!("{count} allowed")]);
@@ -85,14 +92,7 @@ impl Links {
         Pair { local, remote }: Pair<'_>,
         stream: &mut Stream,
     ) -> Result<(), Failure> {
-        // A domain that federates only for push accepts streams only from domains to which it has a route.
         let route = SessionId::of_route(local, remote);
-        let step = RouteStep::Trial {
-            local: local.to_owned(),
-            remote: remote.to_owned(),
-        };
-        let request = self.proposals.propose(&Command::Route { route, step });
-        self.applied.wait_for(request).await;
         let mut index = self.applied.index();
         let number = fastrand::u64(..);
         let mut ping = String::new();
