@@ -129,12 +129,21 @@ impl Module for Blocking {
         user: BareJid<'_>,
     ) -> Option<Outcome> {
         let stanza = envelope.stanza;
-        (is_used(cx) && has_blocked(cx, user.as_str(), &stanza.from()?)).then_some(
+        // A remote room removes an occupant for an error, so one blocked occupant could push the user out.
+        let is_of_occupant = || {
+            let from = stanza.from().unwrap_or_default();
+            envelope.origin.is_route()
+                && (stanza.stanza_type().as_deref() == Some("groupchat")
+                    || stanza.has_child("x", ns::MUC_USER))
+                && BareJid::of(&from).is_some_and(|it| !has_blocked(cx, user.as_str(), it.as_str()))
+        };
+        (is_used(cx) && has_blocked(cx, user.as_str(), &stanza.from()?)).then(|| {
             match stanza.kind {
                 Kind::Presence => Outcome::Discarded,
+                Kind::Message if is_of_occupant() => Outcome::Discarded,
                 Kind::Message | Kind::Iq => Outcome::Error(StanzaCondition::ServiceUnavailable),
-            },
-        )
+            }
+        })
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {

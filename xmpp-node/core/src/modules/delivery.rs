@@ -12,6 +12,9 @@
 //! is full, the sender gets `resource-constraint`. An IQ does not reveal whether a user exists.
 //! Subscriptions are in `roster`, probes in `presence`.
 //!
+//! The traffic of a remote room that a client has joined has its own space in the queue, like private messages through local rooms. If
+//! that is full, the room gets `recipient-unavailable` and removes the client, which thus learns that it has missed something.
+//!
 //! The ledger counts a stanza that goes to several resources once. The further copies count as
 //! stanzas of the server's own.
 //!
@@ -23,7 +26,7 @@
 //! |---|---|
 //! | a message of type `chat` or `normal` | goes to another available resource; if there is none, it is stored offline |
 //! | a request (IQ `get` or `set`), a `groupchat` message, any message through a room | is answered by an error, unless the archive of the user has it |
-//! | a `headline`, a presence, a result, an error | is discarded |
+//! | a `headline`, a presence, a result, an error, a `groupchat` message of a remote room | is discarded |
 
 use super::offline::{self, Policy};
 use super::{carbons, presence};
@@ -125,6 +128,15 @@ fn to_client(
     to: SessionId,
     stanza: &RoutedStanza,
 ) -> Outcome {
+    if cx.is_route(sender) && is_room_traffic(cx, to, stanza) {
+        return if cx.is_asleep(to) && stanza.is_chat_state() {
+            Outcome::Discarded
+        } else if cx.forward(to, stanza) {
+            Outcome::Queued
+        } else {
+            Outcome::Error(StanzaCondition::RecipientUnavailable)
+        };
+    }
     if stanza.kind != Kind::Message {
         return cx.deliver(sender, to, stanza.clone());
     }
@@ -141,6 +153,29 @@ fn to_client(
         carbons::copy_received(cx, sender, to, stanza);
     }
     outcome
+}
+
+/// Whether a stanza is talk or available presence in a room that a client has joined. The presence that removes the client is not, so it
+/// finds space.
+fn is_room_traffic(router: &Router, client: SessionId, stanza: &RoutedStanza) -> bool {
+    let is_of_room = match (stanza.kind, stanza.stanza_type().as_deref()) {
+        (Kind::Presence, None) => stanza.has_child("x", ns::MUC_USER),
+        (kind, name) => kind == Kind::Message && name == Some("groupchat"),
+    };
+    let from = stanza.from().filter(|_| is_of_room);
+    let room = from.as_deref().and_then(BareJid::of);
+    room.is_some_and(|it| {
+        presence::directed_by(router, client, it.as_str())
+            .next()
+            .is_some()
+    })
+}
+
+fn is_remote_groupchat(router: &Router, message: &RoutedStanza) -> bool {
+    message.stanza_type().as_deref() == Some("groupchat")
+        && message
+            .parties()
+            .is_some_and(|(from, _)| router.is_remote(from.domain()))
 }
 
 /// Sends a stanza to all available resources with at least this priority: the stanza itself to the first, copies to the others.
@@ -187,6 +222,8 @@ fn redirect(
             Policy::of_content(cx, &item.stanza)
         }
         (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Policy::Discard,
+        // The room is told that the client has left. Thousands of errors would tell it nothing more.
+        (Kind::Message, Policy::Bounce) if is_remote_groupchat(cx, &item.stanza) => Policy::Discard,
         (Kind::Message | Kind::Iq, _) => Policy::Bounce,
     };
     match policy {

@@ -47,6 +47,7 @@ use self::site::Service;
 pub use self::site::{Command, Features, Site};
 use self::state::{Conference, Conferences, Participant};
 use super::disco::{features, identity};
+use super::federation;
 use super::muc::{self, Occupant, Role};
 use crate::data_form::Field;
 use crate::error::StanzaCondition;
@@ -129,7 +130,13 @@ impl Module for Jitsi {
     }
 
     fn command(cx: &mut Effects<'_>, Command::Set(site): Command) -> Result<(), ConfigureError> {
-        site::set(cx, site)
+        site::set(cx, site)?;
+        // An open room service may have become one for conferences.
+        if federation::was_enabled(cx) {
+            federation::forget_removed(cx);
+            cx.apply_federation_policy();
+        }
+        Ok(())
     }
 
     fn rename_obstacle(

@@ -4,7 +4,8 @@
 //! to a *session*, and never to a connection. A node that dies changes no session, so nobody sees anybody leave. A
 //! session that ends leaves its rooms once, at the same place in the log of all nodes.
 //!
-//! A bridge may be in rooms too, with any of its addresses. These leave when its last session ends.
+//! A bridge may be in rooms too, with any of its addresses. These leave when its last session ends. Users of other servers
+//! may enter once an administrator has opened the service.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -19,6 +20,7 @@
 //! | `presence` | leaving, and other changes of presence |
 //! | `join` | who enters under which nick, and what a newcomer is told |
 //! | `shared_nicks` | several clients of a user under one nick |
+//! | `remote` | what differs for users of other servers |
 //! | `broadcast` | what occupants are told |
 //! | `blocking` | what they are not told, because they have blocked its sender |
 //! | `departures` | how occupants leave, also when their queue is full |
@@ -76,6 +78,7 @@ mod presence;
 mod privileges;
 mod refusals;
 mod registration;
+mod remote;
 mod rename;
 mod room;
 mod services;
@@ -176,7 +179,11 @@ impl Module for Muc {
                     departures::leave_rooms(cx, &client, presence);
                 }
             }
-            Event::BridgeGone(domain) => departures::leave_rooms_as_bridge(cx, domain),
+            Event::BridgeGone(domain) => {
+                departures::leave_rooms_together(cx, None, |_, it, _| it.domain() == domain);
+            }
+            Event::RemoteGone { local, remote } => remote::remove_unreachable(cx, local, remote),
+            Event::FederationChanged => remote::remove_shut_out(cx),
             Event::Erasure(target, step) => suspension::take_step(cx, target, step),
             Event::Room(room, RoomEvent::Ended) => {
                 suspension::forget_room(cx, room);
@@ -373,6 +380,7 @@ pub(super) fn route(
         .state(THIS)
         .service_at(to.domain())
         .is_some_and(|it| !it.admits(&from))
+        || remote::is_shut_out(cx, to.domain(), &from)
     {
         return refuse(StanzaCondition::Forbidden);
     }
@@ -385,7 +393,7 @@ pub(super) fn route(
     }
     let request = RoomRequest {
         sender,
-        from,
+        from: remote::acting_address(cx, room, from, stanza),
         room,
         nick: to.resource(),
         stanza,

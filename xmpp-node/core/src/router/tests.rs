@@ -423,6 +423,7 @@ fn check_rooms(router: &Router) {
         for occupant in occupants.values().flat_map(Occupant::recipients) {
             let session = match occupant.session {
                 Some(session) => router.session(session),
+                None if router.is_remote(occupant.address.domain()) => continue,
                 None => {
                     let bridge = router.bridge(occupant.address.domain());
                     bridge.and_then(|bridge| router.session(bridge.session?))

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 use super::broadcast::broadcast_occupant;
 use super::departures::{Departure, remove_occupants};
 use super::extension::send_to_each;
-use super::guards::{admitted_as, guard_changes, has_guards, is_banned, is_user_domain};
+use super::guards::{
+    admitted_as, domains_of, guard_changes, has_guards, is_banned, is_user_domain,
+};
 use super::presence::change_occupant;
 use super::registration::may_reserve;
 use super::shares;
@@ -339,7 +341,7 @@ fn follow_affiliation(
     let is_admitted = |jid: &Jid| admitted_as(cx, name, jid) >= Affiliation::Member;
     let occupants = room.occupants.iter();
     let theirs = occupants.filter(|(_, one)| {
-        let of_domain = has_guards(cx) && one.address.domain() == address;
+        let of_domain = has_guards(cx) && domains_of(cx, &one.address).any(|it| it == address);
         let must_leave = || {
             is_banned(cx, name, &one.address)
                 || shuts_out_domain && old >= Affiliation::Member && !is_admitted(&one.address)

@@ -12,6 +12,7 @@ use super::blocking::is_blocked_by;
 use super::departures::remove_full;
 use super::extension::{RoomEvent, emit};
 use super::presence::change_occupant;
+use super::remote::is_remote;
 use super::shared_nicks::Recipient;
 use super::shares;
 use super::stored_history::hold_or_send;
@@ -141,7 +142,7 @@ pub(super) fn statuses<'a>(codes: impl IntoIterator<Item = &'a u16>) -> Xml {
         .collect()
 }
 
-/// Queues a stanza for a recipient. Clients share it by its `position`. Returns false if there is no space for it.
+/// Queues a stanza for a recipient. Clients and remote users share it by its `position`. Returns false if there is no space for it.
 pub(super) fn broadcast(
     cx: &mut Effects<'_>,
     to: Recipient<'_>,
@@ -150,6 +151,7 @@ pub(super) fn broadcast(
 ) -> bool {
     match to.session {
         Some(session) => is_blocked_by(cx, to, stanza) || cx.broadcast(session, stanza, position),
+        None if is_remote(cx, to.address) => cx.broadcast_to_route(to.address, stanza, position),
         None => cx.broadcast_to_bridge(to.address, stanza),
     }
 }

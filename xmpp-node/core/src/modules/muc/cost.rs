@@ -189,7 +189,7 @@ impl Router {
 
     /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. The
     /// session `except` does not count. One that waits to be resumed counts for less than 1, or a sleeping phone would slow a bridge
-    /// to a crawl.
+    /// to a crawl. Remote occupants do not count: another server must not slow a room.
     #[must_use]
     pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
         let occupants = self

@@ -69,15 +69,22 @@ pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Rou
     }
 }
 
-/// All addresses of a bridge leave all rooms, because its last session is over.
-pub(super) fn leave_rooms_as_bridge(cx: &mut Effects<'_>, domain: &str) {
+/// Addresses that cannot be told leave the rooms that `is_chosen` accepts for them: those of a bridge whose last session is over, or
+/// of another server. All clients of a nick must be chosen alike.
+pub(super) fn leave_rooms_together(
+    cx: &mut Effects<'_>,
+    code: Option<u16>,
+    is_chosen: impl Fn(&Router, &Jid, BareJid<'_>) -> bool,
+) {
     let mut leaving: BTreeMap<(&str, &str), (Jid, Vec<Departure>)> = BTreeMap::new();
-    for (room, nick) in cx.state(THIS).places_at(domain) {
+    let places = cx.state(THIS).all_places();
+    for (_, room, nick) in places.filter(|(address, room, _)| is_chosen(cx, address, *room)) {
         let (_, together) = leaving
             .entry((room.domain(), room.local()))
             .or_insert_with(|| (room.to_jid(), Vec::new()));
         together.push(Departure {
             nick: nick.clone(),
+            code,
             over: true,
             ..Departure::default()
         });

@@ -3,9 +3,12 @@
 //! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
 //! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::V0_3`] on, so is a
 //! client that answers like that, or by an error without a condition. Other errors to a nick reach that occupant like a private message.
+//!
+//! A remote server answers `service-unavailable` for a client that it does not know (RFC 6121, 8.5.3.2.1), so that removes a remote occupant too.
 
 use super::departures::{Departure, remove_occupants};
 use super::messages::pass_on;
+use super::remote::is_remote;
 use super::{RoomRequest, find_occupant};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
@@ -35,8 +38,11 @@ pub(super) fn handle_error(
     let occupant = find_occupant(cx, request.room, own);
     let errors = request.stanza.children().filter(|it| it.name == "error");
     let mut conditions = errors.flat_map(|error| error.children());
-    let is_undelivered = |it: Child<'_>| UNDELIVERED.contains(&it.name);
-    let at_bridge = occupant.is_some_and(|it| it.session.is_none());
+    let is_remote = is_remote(cx, &request.from);
+    let is_undelivered = |it: Child<'_>| {
+        UNDELIVERED.contains(&it.name) || is_remote && it.name == "service-unavailable"
+    };
+    let at_bridge = !is_remote && occupant.is_some_and(|it| it.session.is_none());
     let is_ghost = if cx.level().is_legacy() {
         at_bridge && conditions.any(is_undelivered)
     } else {

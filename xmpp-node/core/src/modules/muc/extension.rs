@@ -216,6 +216,7 @@ pub(in crate::modules) fn may_read(
             .state(THIS)
             .service_at(room.domain())
             .is_some_and(|it| !it.admits(from))
+        || super::remote::is_shut_out(router, room.domain(), from)
     {
         return Err(StanzaCondition::Forbidden);
     }

@@ -5,11 +5,12 @@
 use std::collections::BTreeSet;
 
 use super::admin::Change;
+use super::remote::is_remote;
 use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, percent_encoded};
 use crate::ns;
-use crate::router::{Effects, Level, Router};
+use crate::router::{Effects, Level, Router, SessionId};
 
 /// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
 const REASON_BYTES: usize = 1023;
@@ -38,11 +39,26 @@ pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_
 pub(in crate::modules) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
     let own = match router.state(THIS).affiliation(room, address.bare_str()) {
         Affiliation::None if has_guards(router) => {
-            router.state(THIS).affiliation(room, address.domain())
+            let listed = domains_of(router, address);
+            let mut listed = listed.map(|it| router.state(THIS).affiliation(room, it));
+            listed
+                .find(|it| *it != Affiliation::None)
+                .unwrap_or_default()
         }
         own => own,
     };
     own == Affiliation::Outcast
+}
+
+/// The domains whose bans cover an address, nearest first. Another server can have any number of subdomains.
+pub(super) fn domains_of<'a>(
+    router: &Router,
+    address: &'a Jid,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let has_parents = is_remote(router, address);
+    std::iter::successors(Some(address.domain()), move |&it| {
+        Some(it.split_once('.').filter(|_| has_parents)?.1)
+    })
 }
 
 /// The affiliation that decides whether an address may enter, speak and read. A registered user without one of its own counts as a
@@ -63,7 +79,8 @@ pub(super) fn admitted_as(router: &Router, room: BareJid<'_>, address: &Jid) -> 
 
 /// Whether the membership of this address stands for users. That of a bridge's domain is the bridge's own.
 pub(super) fn is_user_domain(router: &Router, address: &str) -> bool {
-    router.level() >= Level::V0_4 && router.is_local(address)
+    router.level() >= Level::V0_4
+        && (router.is_local(address) || !address.contains('@') && router.is_remote(address))
 }
 
 /// Checks a request to the room itself, which may also be a message.
@@ -123,9 +140,18 @@ pub(super) fn guard_changes(
 }
 
 /// Checks that an occupant has space to spare for a message from outside.
-pub(super) fn guard_queue(cx: &Effects<'_>, occupant: &Occupant) -> Result<(), StanzaCondition> {
-    let of_bridge = || cx.bridge(occupant.address.domain())?.session;
-    let session = occupant.session.or_else(of_bridge);
+pub(super) fn guard_queue(
+    cx: &Effects<'_>,
+    room: BareJid<'_>,
+    occupant: &Occupant,
+) -> Result<(), StanzaCondition> {
+    let domain = occupant.address.domain();
+    let of_bridge = || cx.bridge(domain)?.session;
+    let route = || {
+        cx.is_remote(domain)
+            .then(|| SessionId::of_route(room.domain(), domain))
+    };
+    let session = occupant.session.or_else(of_bridge).or_else(route);
     let filled = session.and_then(|id| cx.session(id)).is_some_and(|it| {
         let (stanzas, bytes) = it.queue_limits(&cx.limits());
         it.queue.cost() > bytes / OUTSIDERS_PART || it.queue.len() as u64 > stanzas / OUTSIDERS_PART

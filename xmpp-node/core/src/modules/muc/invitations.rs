@@ -6,6 +6,7 @@ use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};
 use super::messages::is_forged;
 use super::presence::is_ours;
+use super::remote::refuse_invitation;
 use super::shares::claim_member;
 use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS, bare_address, find_room};
 use crate::data_form::{DataForm, Field};
@@ -74,6 +75,12 @@ fn invite(
     let own = request.affiliation(cx);
     if settings.members_only && !settings.open_invitations && own < Affiliation::Admin {
         return Err(StanzaCondition::Forbidden);
+    }
+    if let Some(refusal) = invited
+        .iter()
+        .find_map(|it| refuse_invitation(cx, request, it))
+    {
+        return Ok(refusal);
     }
     let address = request.room;
     let inviter = format!("{address}/{nick}");
@@ -192,7 +199,7 @@ fn decline(
     let Some(host) = host.filter(|host| !keeps_apart(cx, request, &host.address)) else {
         return Ok(Outcome::Discarded);
     };
-    guard_queue(cx, &host)?;
+    guard_queue(cx, request.room, &host)?;
     let reason = element("reason").text(decline.text_of("reason").unwrap_or_default());
     let decline = element("decline")
         .attr("from", request.bare())

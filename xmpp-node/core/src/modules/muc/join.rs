@@ -21,7 +21,7 @@ use super::{
     Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
     change_room, find_occupant, find_room,
 };
-use super::{shares, stored_history};
+use super::{remote, shares, stored_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::modules::destroyed_rooms;
@@ -66,6 +66,7 @@ pub(super) fn join(
     if is_banned(cx, request.room, &request.from) {
         return Err(StanzaCondition::Forbidden);
     }
+    remote::claim_place(cx, request)?;
     vacate(cx, request, wanted);
     if let Some(room) = find_room(cx, request.room).filter(|_| shares_nick(cx, request, wanted)) {
         room.admits(
@@ -327,9 +328,10 @@ pub(super) fn send_history<'a>(
         }
     };
     let mut fits = true;
+    let is_shared = to.session.is_some() || remote::is_remote(cx, to.address);
     for message in history.map(|said| said.with_delay(name)).chain([subject]) {
         // A JID at a bridge gets its position from the kernel.
-        let position = cx.reserve(u32::from(to.session.is_some()));
+        let position = cx.reserve(u32::from(is_shared));
         fits &= broadcast(cx, to, &message, position);
     }
     fits

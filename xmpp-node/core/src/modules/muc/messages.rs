@@ -14,6 +14,7 @@ use super::invitations::handle_normal_message;
 use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
+use super::remote::{acting_address, anonymous_error, asks_account, is_remote};
 use super::shared_nicks::copy_private;
 use super::shares;
 use super::{
@@ -247,16 +248,23 @@ pub(super) fn pass_on(
         return answer;
     }
     // An IQ has exactly one child (RFC 6120, 8.2.3).
-    let insert = match message {
+    let mut insert = match message {
         true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, request.bare()),
         false => Xml::default(),
     };
     let in_room = format!("{room}/{nick}");
     let to = match target.session {
         Some(_) => in_room.as_str(),
+        None if asks_account(cx, room, &target, stanza) => target.address.bare_str(),
         None => target.address.as_str(),
     };
-    let forged = |child: &Child<'_>| message && is_forged(cx, child);
+    let hides_server = is_remote(cx, &request.from);
+    if hides_server {
+        insert += anonymous_error(stanza);
+    }
+    let forged = |child: &Child<'_>| {
+        message && is_forged(cx, child) || hides_server && child.name == "error"
+    };
     let passed = request.stanza.passed_on(&from, Some(to), &insert, forged);
     let queue = |cx: &mut Effects<'_>, passed: &RoutedStanza| {
         queue_passed(cx, &target, passed).map_or_else(Outcome::Error, |()| Outcome::Queued)
@@ -307,6 +315,12 @@ fn queue_passed(
                 cx.copy(other, passed.clone());
             }
         }
+        for other in target.others.iter().filter(|it| it.session.is_none()) {
+            cx.send_to(
+                &other.address,
+                &passed.with(Some(other.address.as_str()), ""),
+            );
+        }
     }
     Ok(())
 }
@@ -323,7 +337,12 @@ pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> 
     let Some(asker) = found.and_then(|room| room.occupants.get(nick)).cloned() else {
         return false;
     };
-    // An address at a bridge stands in its queue as it is. Others must not learn it.
+    // An address at a bridge or at another server stands in its queue as it is. Others must not learn it.
+    let from = acting_address(cx, room, from, error);
+    let error = match is_remote(cx, &from) && !cx.state(THIS).serves(from.domain()) {
+        true => error.passed_on(from.as_str(), None, &anonymous_error(error), |_| true),
+        false => error.clone(),
+    };
     let from = match cx.state(THIS).nick(&from, room) {
         Some(nick) => format!("{room}/{nick}"),
         None if cx.state(THIS).serves(from.domain()) => from.as_str().to_owned(),

@@ -54,7 +54,7 @@ pub struct Room {
 pub struct Occupant {
     /// The real address.
     pub address: Jid,
-    /// The session of the client. `None` for an address at a bridge, whose sessions come and go.
+    /// The session of the client. `None` for an address at a bridge or at another server, whose sessions come and go.
     pub session: Option<SessionId>,
     /// What it may do.
     pub role: Role,

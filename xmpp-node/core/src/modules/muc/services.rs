@@ -22,7 +22,7 @@ pub struct RoomService {
     pub domain: String,
     /// Keeps others from computing real addresses out of occupant ids (XEP-0421).
     pub(super) salt: u128,
-    /// The bare addresses, and the domains of users, that may create rooms. If there is none, everybody may.
+    /// The bare addresses, and the domains of users, that may create rooms. If there is none, all but remote users may.
     pub creators: Vec<String>,
     /// The bare addresses that own all rooms.
     pub owners: Vec<String>,
@@ -76,9 +76,8 @@ impl RoomService {
     pub(super) fn may_create(&self, router: &Router, sender: &Jid) -> bool {
         let by_domain = !router.level().is_legacy() && router.is_local(sender.domain());
         let names = |it: &String| it == sender.bare_str() || by_domain && it == sender.domain();
-        self.creators.is_empty()
-            || self.creators.iter().any(names)
-            || self.is_owner(sender.bare_str())
+        let is_named = self.creators.iter().any(names) || self.is_owner(sender.bare_str());
+        (self.creators.is_empty() || is_named) && !router.is_remote(sender.domain())
     }
 
     pub(in crate::modules) fn admits(&self, sender: &Jid) -> bool {

@@ -5,6 +5,7 @@
 
 use super::join::own_occupant;
 use super::presence::{change_occupant, presence_in_room};
+use super::remote::is_remote;
 use super::{Occupant, RoomRequest, THIS, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::modules::carbons;
@@ -17,7 +18,8 @@ use crate::stanza::{Kind, RoutedStanza};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Client {
     pub(crate) address: Jid,
-    pub(crate) session: SessionId,
+    /// `None` for a client of another server.
+    pub(crate) session: Option<SessionId>,
     pub(crate) presence: Checksummed<RoutedStanza>,
 }
 
@@ -29,7 +31,7 @@ impl ChecksumInput for Client {
             presence,
         } = self;
         hasher.bytes(address.as_str().as_bytes());
-        session.feed(hasher);
+        session.unwrap_or(SessionId(0)).feed(hasher);
         hasher.number(presence.checksum());
     }
 }
@@ -38,7 +40,7 @@ impl ChecksumInput for Client {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Recipient<'a> {
     pub(crate) address: &'a Jid,
-    /// `None` for an address at a bridge.
+    /// `None` for an address at a bridge or at another server.
     pub(crate) session: Option<SessionId>,
 }
 
@@ -60,7 +62,7 @@ impl Occupant {
     pub(crate) fn recipients(&self) -> impl Iterator<Item = Recipient<'_>> {
         let others = self.others.iter().rev().map(|client| Recipient {
             address: &client.address,
-            session: Some(client.session),
+            session: client.session,
         });
         std::iter::once(self.recipient()).chain(others)
     }
@@ -81,19 +83,19 @@ impl Occupant {
         request: &RoomRequest<'_>,
         presence: Checksummed<RoutedStanza>,
     ) {
-        let Some(session) = self.session.filter(|_| self.address != request.from) else {
+        if self.address == request.from {
             self.presence = presence;
             return;
-        };
+        }
         self.others.retain(|it| it.address != request.from);
         self.others.push(Client {
             address: self.address.clone(),
-            session,
+            session: self.session,
             presence: self.presence.clone(),
         });
         self.show(Client {
             address: request.from.clone(),
-            session: request.sender,
+            session: self.session.and(Some(request.sender)),
             presence,
         });
     }
@@ -110,7 +112,7 @@ impl Occupant {
 
     fn show(&mut self, client: Client) {
         self.address = client.address;
-        self.session = Some(client.session);
+        self.session = client.session;
         self.presence = client.presence;
     }
 }
@@ -118,7 +120,8 @@ impl Occupant {
 /// Whether the sender may share this nick with the clients that have it.
 pub(super) fn shares_nick(router: &Router, request: &RoomRequest<'_>, nick: &str) -> bool {
     let holder = own_occupant(router, request, nick);
-    router.level() >= Level::V0_3 && holder.is_some_and(|it| it.session.is_some())
+    router.level() >= Level::V0_3
+        && holder.is_some_and(|it| it.session.is_some() || is_remote(router, &it.address))
 }
 
 /// Adds the sender to the clients of a nick without a word.
@@ -162,7 +165,7 @@ pub(super) fn hand_over(cx: &mut Effects<'_>, user: BareJid<'_>, item: &Item) ->
 /// Copies a private message to the other clients that share the nick of its sender (XEP-0280, 6.1).
 pub(super) fn copy_private(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
     let occupant = own_occupant(cx, request, nick);
-    let Some(occupant) = occupant.filter(|it| !it.others.is_empty()) else {
+    let Some(occupant) = occupant.filter(|it| it.session.is_some() && !it.others.is_empty()) else {
         return;
     };
     let mut except = request

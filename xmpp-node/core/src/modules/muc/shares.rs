@@ -234,6 +234,7 @@ pub(super) fn claim_member(
             cx.exceeds("The room has so many affiliations that only its admins can add more")
         );
     }
+    super::remote::claim_affiliation(cx, request)?;
     cx.claim(THIS, creator(cx, root), 1, Priority::Optional)
 }
 

@@ -119,14 +119,16 @@ impl Additions {
     }
 }
 
-/// The real address, the session and the presence.
+/// The real address, the session and the presence. The session is 0 if the occupant has none.
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredClient(Jid, SessionId, Text);
 
 impl StoredSharedNicks {
     pub(crate) fn new(rooms: &Rooms) -> Self {
-        let client =
-            |it: &Client| StoredClient(it.address.clone(), it.session, Text::new(&it.presence));
+        let client = |it: &Client| {
+            let session = it.session.unwrap_or(SessionId(0));
+            StoredClient(it.address.clone(), session, Text::new(&it.presence))
+        };
         let all = rooms.iter().flat_map(|(name, room)| {
             let shared = room
                 .occupants
@@ -142,11 +144,11 @@ impl StoredSharedNicks {
         Self(all.collect())
     }
 
-    fn take(&mut self, room: &str, nick: &str) -> Vec<Client> {
+    fn take(&mut self, room: &str, nick: &str, is_local: bool) -> Vec<Client> {
         let clients = self.0.remove(&(room.to_owned(), nick.to_owned()));
         let client = |StoredClient(address, session, presence)| Client {
             address,
-            session,
+            session: is_local.then_some(session),
             presence: presence.restored(Kind::Presence).into(),
         };
         clients.into_iter().flatten().map(client).collect()
@@ -250,7 +252,7 @@ impl StoredRooms {
                     let (place, affiliation) = outline.introduction;
                     Introduction::new(place, affiliation)
                 },
-                others: shared.take(room, &nick),
+                others: shared.take(room, &nick, outline.session.is_some()),
             };
             (nick, occupant)
         };

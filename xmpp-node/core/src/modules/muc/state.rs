@@ -65,7 +65,7 @@ impl Rooms {
         self.map.len()
     }
 
-    /// The number of clients and JIDs at bridges that get what is said in a room.
+    /// The number of real addresses that get what is said in a room.
     pub(super) fn size_of_room(&self, room: BareJid<'_>) -> usize {
         let occupants = self
             .get(room)
@@ -209,13 +209,11 @@ impl Rooms {
         self.places.get(address).into_iter().flat_map(JidMap::iter)
     }
 
-    /// [`Self::places`] of all JIDs at a domain.
-    pub(super) fn places_at(&self, domain: &str) -> impl Iterator<Item = (BareJid<'_>, &String)> {
-        let own = self
-            .places
-            .iter()
-            .filter(move |(address, _)| address.domain() == domain);
-        own.flat_map(|(_, places)| places.iter())
+    /// [`Self::places`] of all JIDs.
+    pub(super) fn all_places(&self) -> impl Iterator<Item = (&Jid, BareJid<'_>, &String)> {
+        self.places.iter().flat_map(|(address, places)| {
+            places.iter().map(move |(room, nick)| (address, room, nick))
+        })
     }
 
     /// The nick of an address in a room.

@@ -6,14 +6,17 @@
 
 use bytes::Bytes;
 
-use super::{Answer, Lookup, Page, Query};
+use super::{Answer, Content, Lookup, Page, Query};
 use crate::module::Module;
-use crate::router::{Effects, Level, Router, Session, SessionId, first};
+use crate::router::{Effects, Level, Router, SessionId, SessionKind, first};
 use crate::stanza::{Kind, RoutedStanza};
 
-/// An item of a client's queue that stands for exactly one stanza.
+const SWAPPED: &str = "~";
+
+/// An item in the queue of a client or a route that stands for exactly one stanza.
 ///
 /// It is stored as an IQ, followed by the decimal number of its lookup. Every real stanza ends with `>`, so no sender can forge one.
+/// A route takes only stanzas for its remote domain, so there a request has its addresses swapped, and `~` before the number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Deferred {
     /// The number of the lookup.
@@ -48,13 +51,17 @@ impl Deferred {
     pub fn of(stanza: &RoutedStanza) -> Option<Self> {
         let bytes = Self::is(stanza).then_some(&stanza.bytes)?;
         let end = memchr::memrchr(b'>', bytes)? + 1;
-        Some(Self {
-            lookup: str::from_utf8(&bytes[end..]).ok()?.parse().ok()?,
-            iq: RoutedStanza {
-                bytes: bytes.slice(..end),
-                ..stanza.clone()
-            },
-        })
+        let suffix = str::from_utf8(&bytes[end..]).ok()?;
+        let iq = RoutedStanza {
+            bytes: bytes.slice(..end),
+            ..stanza.clone()
+        };
+        let (number, iq) = match suffix.strip_prefix(SWAPPED) {
+            Some(number) => (number, swapped(&iq)),
+            None => (suffix, iq),
+        };
+        let lookup = number.parse().ok()?;
+        Some(Self { lookup, iq })
     }
 
     /// Makes the stanza from the current state and these rows.
@@ -82,14 +89,28 @@ impl Deferred {
     }
 
     fn is_request(&self) -> bool {
-        matches!(self.iq.stanza_type().as_deref(), Some("get" | "set"))
+        is_request(&self.iq)
     }
+}
+
+fn is_request(iq: &RoutedStanza) -> bool {
+    matches!(iq.stanza_type().as_deref(), Some("get" | "set"))
+}
+
+fn swapped(iq: &RoutedStanza) -> RoutedStanza {
+    iq.readdressed(&iq.to().unwrap_or_default(), &iq.from().unwrap_or_default())
 }
 
 /// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be proposed.
 #[must_use]
 pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
-    if !may_defer(router, lookup.session) || page.rows.is_empty() || lookup.is_load() {
+    // The link of a route may be at a node that must read the rows again. That pays only for pages of messages.
+    let is_small = lookup.query.collection.content != Content::Messages;
+    if !may_defer(router, lookup.session)
+        || is_small && router.is_route(lookup.session)
+        || page.rows.is_empty()
+        || lookup.is_load()
+    {
         return None;
     }
     first!(router, M => M::outline(lookup, page))
@@ -98,7 +119,7 @@ pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
 /// The queue of a bridge can pass to other sessions.
 pub(super) fn may_defer(router: &Router, session: SessionId) -> bool {
     let session = router.session(session);
-    router.level() >= Level::V0_4 && session.is_some_and(Session::is_client)
+    router.level() >= Level::V0_4 && session.is_some_and(|it| it.kind() != SessionKind::Bridge)
 }
 
 /// Queues a [`Deferred`] for the lookup with this number. Returns whether there was space.
@@ -108,12 +129,10 @@ pub(in crate::modules) fn defer(
     lookup: u64,
     iq: &RoutedStanza,
 ) -> bool {
-    let bytes = Bytes::from([&iq.bytes, lookup.to_string().as_bytes()].concat());
-    cx.send(
-        session,
-        RoutedStanza {
-            bytes,
-            ..iq.clone()
-        },
-    )
+    let (iq, suffix) = match cx.is_route(session) && is_request(iq) {
+        true => (swapped(iq), format!("{SWAPPED}{lookup}")),
+        false => (iq.clone(), lookup.to_string()),
+    };
+    let bytes = Bytes::from([&iq.bytes, suffix.as_bytes()].concat());
+    cx.send(session, RoutedStanza { bytes, ..iq })
 }

@@ -202,8 +202,11 @@ impl Router {
         let error = (cause.condition(), cause.text());
         if let Some(local) = given_up {
             let (local, remote) = (Some(local.as_str()), remote.as_str());
-            // This comes first, so that what modules send because of it causes no further attempt.
+            // A room can return an error only in the name of an occupant that it still has.
+            let items = self.take_routed(id, |_, _| true, context);
+            self.return_routed(id, &items, error, context);
             self.emit(Event::RemoteGone { local, remote }, context);
+            // What was sent because of that must cause no further attempt.
             let items = self.take_routed(id, |_, _| true, context);
             self.return_routed(id, &items, error, context);
         } else {

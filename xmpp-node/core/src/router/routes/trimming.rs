@@ -143,8 +143,6 @@ impl Effects<'_> {
                 (id, access)
             })
             .collect();
-        // This comes first, so that no error about a closed pair reaches a room that still has its occupants.
-        router.emit(Event::FederationChanged, context);
         for (id, access) in routes {
             // The change may have removed the cause of a failure.
             if let Some(route) = router.route_mut(id) {
@@ -164,6 +162,8 @@ impl Effects<'_> {
                 router.end_route(id, context);
             }
         }
+        // A room can return an error only in the name of an occupant that it still has.
+        router.emit(Event::FederationChanged, context);
         context
             .events
             .extend([ApplyEvent::FederationChanged, ApplyEvent::RouteWaits]);

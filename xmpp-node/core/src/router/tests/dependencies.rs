@@ -47,10 +47,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("destroyed_rooms", ""),
     (
         "muc",
-        "blocking carbons destroyed_rooms disco erasure incarnation offload presence room_history store",
+        "blocking carbons destroyed_rooms disco erasure federation incarnation offload presence room_history store",
     ),
     ("jitsi_rules", ""),
-    ("jitsi", "disco jitsi_rules muc"),
+    ("jitsi", "disco federation jitsi_rules muc"),
     ("push", "accounts blocking federation muc presence"),
     ("sleep", "presence push roster"),
     ("archive", "erasure muc offload roster store"),
