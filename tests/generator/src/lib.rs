@@ -1,11 +1,12 @@
 //! Generates structured input from bytes, so that the seeded tests here and `make fuzz` run the same code. A target panics if a check fails.
 //!
-//! [`apply`] sends stanzas and admin commands of all modules through the router. `grammar/modules.txt` has the inputs of each module, and
+//! [`apply`] sends stanzas of clients, a bridge and other servers, and admin commands of all modules through the router. `grammar/modules.txt` has the inputs of each module, and
 //! `mutation` makes them unusual or grows them up to the limits of a stream. It checks that:
 //!
 //! - nothing panics or overflows, and the ledger accounts for every stanza;
 //! - the output of an entry and the growth of the state are bounded;
-//! - every IQ request is answered;
+//! - every IQ request is answered, unless a link to another server is down or the federation policy changes;
+//! - each stanza on a route belongs to its pair of domains, and nothing leaves or enters against that policy;
 //! - a snapshot gives an equal state that goes on alike, also after a restore;
 //! - all output passes TCP, WebSocket and BOSH, and an independent parser;
 //! - all stored data passes an export and an import into an empty cluster.
@@ -69,6 +70,11 @@ fn run(data: &[u8]) -> BTreeSet<&'static str> {
             world.input(&GRAMMAR.expand(line, choices), &mut Choices::new(&[])),
             "refused: {line}"
         );
+    }
+    if level == Level::NEWEST && !choices.one_in(4) {
+        let first = &mut Choices::new(&[]);
+        let line = GRAMMAR.generate("federate", first);
+        assert!(world.input(&line, first), "refused: {line}");
     }
     // A module with more inputs is chosen more often. Half of a run goes to a few modules, so that it builds up their state.
     let names = modules::descriptions().map(|it| it.name).chain(["kernel"]);

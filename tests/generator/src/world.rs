@@ -2,6 +2,7 @@
 
 mod clients;
 mod commands;
+mod servers;
 
 use std::collections::BTreeMap;
 
@@ -41,6 +42,8 @@ pub(crate) struct World {
     refusals: u64,
     /// Whether the stanza of the next entry is skipped, as after a panic.
     skips: bool,
+    /// Whether stanzas for other servers stay in their queues.
+    links_are_down: bool,
     /// All inputs, which are printed if a check fails.
     history: Vec<String>,
 }
@@ -61,6 +64,7 @@ impl World {
             learned,
             refusals: 0,
             skips: false,
+            links_are_down: false,
             history,
         };
         world.propose(Command::Configure {
@@ -156,6 +160,13 @@ impl World {
                 .expect("a valid entry");
         }
         assert_eq!(self.router.unaccounted(), 0, "the ledger has lost a stanza");
+        self.check_routes();
+        // A route that ends can begin again with the same id.
+        let has_changed = events.contains(&ApplyEvent::FederationChanged);
+        self.requests.retain(|(sender, _)| {
+            self.router.session(*sender).is_some()
+                && !(has_changed && self.router.is_route(*sender))
+        });
 
         let allowed = GROWTH.0 * entry.len() as u64 + GROWTH.1;
         // A stanza that leaves a queue for the store is not new.
@@ -247,12 +258,11 @@ impl World {
     /// Completes all work, and checks the final state.
     pub(crate) fn finish(&mut self) {
         self.check_snapshot();
+        self.links_are_down = false;
         self.expire_sessions();
         self.sign_slots();
         self.deliver(&mut Choices::new(&[]));
         self.serve_store(&mut Choices::new(&[]));
-        self.requests
-            .retain(|it| self.router.session(it.0).is_some());
         assert!(
             self.requests.is_empty(),
             "IQs have no answer: {:?}",

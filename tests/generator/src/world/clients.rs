@@ -6,10 +6,11 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::password;
 use xmpp_core::modules::store::{Completion, Deferred};
 use xmpp_core::ns;
-use xmpp_core::router::{AnonymousClaims, Command, OnConflict, SessionId, StanzaPacker};
+use xmpp_core::router::{AnonymousClaims, Command, OnConflict, Session, SessionId, StanzaPacker};
 use xmpp_core::stanza::{Kind, RoutedStanza, Stanza};
 
 use super::World;
+use super::servers::is_remote;
 use crate::choices::Choices;
 use crate::mutation::mutate;
 use crate::{GRAMMAR, transports};
@@ -61,10 +62,11 @@ impl World {
 
     /// Sends a stanza of the grammar, perhaps with mutations.
     pub(super) fn send(&mut self, actor: &str, template: &str, choices: &mut Choices<'_>) {
-        let Some(session) = self.session(actor) else {
+        let session = self.session(actor);
+        if session.is_none() && !is_remote(actor) {
             self.refusals += 1;
             return;
-        };
+        }
         let nick = actor.split(['@', '/']).next().unwrap_or(actor);
         let mut text = template
             .replace("%id", &format!("i{}", self.index))
@@ -77,7 +79,10 @@ impl World {
         self.skips = choices.one_in(64);
         let note = if self.skips { " (skipped)" } else { "" };
         self.history.push(format!("{actor}{note} {text}"));
-        self.submit(session, &text);
+        match session {
+            Some(session) => self.submit(session, &text),
+            None => self.receive_from(actor, &text, choices),
+        }
         self.skips = false;
     }
 
@@ -120,8 +125,7 @@ impl World {
         // A node calls these for each stanza, so they must not panic either.
         let _ = (self.router.audience(&stanza), self.router.fan_out(&stanza));
         if stanza.kind == Kind::Iq && stanza.answerable {
-            self.requests
-                .push((id, stanza.id().unwrap_or_default().into_owned()));
+            self.expect_answer(id, &stanza);
         }
         let otherwise = if stanza.to_fault.is_some() {
             ""
@@ -144,14 +148,25 @@ impl World {
         }
     }
 
+    pub(super) fn expect_answer(&mut self, sender: SessionId, request: &Stanza) {
+        if !self.links_are_down {
+            let id = request.id().unwrap_or_default().into_owned();
+            self.requests.push((sender, id));
+        }
+    }
+
     /// Lets all sessions read, answer and confirm their queues.
     pub(super) fn deliver(&mut self, choices: &mut Choices<'_>) {
         for round in 0.. {
             assert!(round < 1000, "stanzas go round in a loop");
+            let reads = |it: &Session| match it.route() {
+                Some(_) => !self.links_are_down,
+                None => it.attached.is_some(),
+            };
             let Some((id, session)) = self
                 .router
                 .sessions()
-                .find(|it| it.1.attached.is_some() && !it.1.queue.is_empty())
+                .find(|it| reads(it.1) && !it.1.queue.is_empty())
             else {
                 return;
             };
@@ -160,15 +175,21 @@ impl World {
             let written: Vec<_> = items
                 .map(|it| {
                     let (stanza, mut out) = (self.completed(&it.stanza), BytesMut::new());
-                    stanza.write_delivery(&mut out, session.address_for(&stanza), b"");
+                    let to = it.recipient().map(Jid::as_str);
+                    let to = to.or_else(|| session.address_for(&stanza));
+                    stanza.write_delivery(&mut out, to, b"");
                     (stanza, out)
                 })
                 .collect();
-            self.propose(Command::Acknowledge {
-                session: id,
-                stream,
-                upto,
-            });
+            if self.router.is_route(id) {
+                self.confirm_route(id, choices);
+            } else {
+                self.propose(Command::Acknowledge {
+                    session: id,
+                    stream,
+                    upto,
+                });
+            }
             for (stanza, bytes) in written {
                 let text = str::from_utf8(&bytes).expect("output is UTF-8");
                 transports::check(text);
@@ -199,6 +220,9 @@ impl World {
             return;
         }
         match stanza.result_reply(&GRAMMAR.generate("answer", choices)) {
+            Some(result) if self.router.is_route(session) => {
+                self.receive_answer(&String::from_utf8_lossy(&result.bytes));
+            }
             Some(result) => self.submit(session, &String::from_utf8_lossy(&result.bytes)),
             None => {
                 let request = (session, stanza.id().unwrap_or_default().into_owned());

@@ -17,6 +17,7 @@ impl World {
         let command = match name {
             "snapshot" => return self.check_snapshot(),
             "session" => return self.of_session(argument),
+            "link" => return self.link(argument, choices),
             "put_file" => return self.put_file(choices),
             "delete_message" => return self.delete_message(argument, choices),
             "wait" => {
@@ -146,7 +147,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme archive contact_addresses devices erasure invitations jitsi jitsi_rules local_accounts muc origins password pep push shared_roster sleep spam_reports store transfer upload web_accounts)
+    among!(abuse accounts acme archive contact_addresses devices erasure federation invitations jitsi jitsi_rules local_accounts muc origins password pep push shared_roster sleep spam_reports store transfer upload web_accounts)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {
