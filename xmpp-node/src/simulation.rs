@@ -16,6 +16,7 @@
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
+//! | `remote` | another server that stalls, restarts and disappears; no message to or from it may be lost |
 //! | `phone` | phones that sleep, with sessions that were recorded from real apps |
 //!
 //! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each has a tokio runtime with a paused clock of its own, so
@@ -73,6 +74,7 @@ mod liveness;
 pub(crate) mod network;
 mod oracle;
 mod phone;
+mod remote;
 mod scenarios;
 mod silent;
 mod slow;

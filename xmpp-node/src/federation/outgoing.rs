@@ -42,6 +42,8 @@ use self::discovery::{Destination, Discovered};
 use self::failure::Failure;
 use self::link::End;
 use self::negotiation::{Credentials, Pair};
+#[cfg(test)]
+pub(crate) use self::network::Socket;
 pub(crate) use self::network::{Network, SystemNetwork};
 use super::Federation;
 use crate::connection::Welcome;

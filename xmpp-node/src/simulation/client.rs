@@ -151,17 +151,22 @@ pub(super) fn plain(user: &str) -> String {
     BASE64_STANDARD.encode(format!("\0{user}\0{PASSWORD}"))
 }
 
+/// The request that adds a user.
+pub(super) fn put_user(user: &str) -> Request {
+    Request::PutUser {
+        name: user.to_owned(),
+        password: Secret::new(PASSWORD.to_owned()),
+        replace: false,
+    }
+}
+
 /// Adds a user through the node of this machine.
 pub(super) fn add_user(world: &mut World, host: usize, user: &str) {
     let node = Arc::clone(world.hosts[host].node().expect("it runs"));
     let applied = Arc::clone(&node);
     let users = move || applied.streams.applied.router().users().count();
     let before = users();
-    let put = Request::PutUser {
-        name: user.to_owned(),
-        password: Secret::new(PASSWORD.to_owned()),
-        replace: false,
-    };
+    let put = put_user(user);
     world.hosts[host].run(async move {
         node.call(put).await.expect("a new user");
     });

@@ -58,6 +58,7 @@ impl Default for Setup {
 /// See the module documentation.
 pub(super) struct Host {
     pub(super) name: String,
+    pub(super) domain: &'static str,
     pub(super) address: IpAddr,
     pub(super) region: usize,
     pub(super) dir: PathBuf,
@@ -97,6 +98,7 @@ impl Host {
     ) -> Self {
         Self {
             name: name.to_owned(),
+            domain: DOMAIN,
             address,
             region: 0,
             dir,
@@ -219,7 +221,7 @@ impl Host {
             name: self.name.clone(),
             dir: self.dir.clone(),
             store: Default::default(),
-            domain: DOMAIN.to_owned(),
+            domain: self.domain.to_owned(),
             listen: Listen {
                 component: peer,
                 also_at: Vec::new(),

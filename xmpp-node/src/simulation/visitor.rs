@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use xmpp_core::ns;
 
 use super::client::{Client, plain};
-use super::host::{DOMAIN, Host};
+use super::host::Host;
 use crate::node::Node;
 
 /// See the module documentation.
@@ -31,7 +31,8 @@ impl Visitor {
             Ipv4Addr::from_bits(0xc612_0000 | u32::from(number)),
         );
         let header = format!(
-            "<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{DOMAIN}' version='1.0'>"
+            "<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{}' version='1.0'>",
+            hosts[host].domain
         );
         client.send(&header);
         let auth = format!(

@@ -19,6 +19,7 @@ use super::host::{DOMAIN, Host, Setup};
 use super::liveness::Liveness;
 use super::network::Network;
 use super::oracle::Oracle;
+use super::remote::Remote;
 use super::ways::REGIONS;
 use crate::admin::Control as _;
 use crate::node::Node;
@@ -48,6 +49,7 @@ pub(super) struct World {
     twin: Option<Host>,
     pub(super) bridges: Vec<Bridge>,
     pub(super) chat: Option<Chat>,
+    pub(super) remote: Option<Remote>,
     oracle: Oracle,
     /// Whether members have forgotten what they had confirmed, so that Raft promises nothing.
     pub(super) has_forgotten: bool,
@@ -80,6 +82,7 @@ impl World {
             twin: None,
             bridges: BRIDGES.map(Bridge::new).into(),
             chat: None,
+            remote: None,
             oracle: Oracle::default(),
             has_forgotten: false,
             liveness: None,
@@ -133,15 +136,27 @@ impl World {
     /// Adds a machine with an empty directory.
     pub(super) fn add_host(&mut self) -> usize {
         let name = format!("xmpp{}", self.hosts.len() + 1);
-        let files = self.pki.node(&name, DOMAIN);
-        let tls = Arc::new(Tls::load(files).expect("certificates"));
-        let dir = self.dir.path().join(&name);
-        let address = self.new_address();
-        let random = self.random.fork();
-        let mut host = Host::new(&name, address, dir, tls, &self.network, random);
+        let mut host = self.new_host(&name, DOMAIN);
         host.region = self.hosts.len() % REGIONS;
         self.hosts.push(host);
         self.hosts.len() - 1
+    }
+
+    /// A machine in this network, with a certificate for its domain.
+    pub(super) fn new_host(&mut self, name: &str, domain: &'static str) -> Host {
+        let files = self.pki.node(name, domain);
+        let tls = Arc::new(Tls::load(files).expect("certificates"));
+        let dir = self.dir.path().join(name);
+        let address = self.new_address();
+        let random = self.random.fork();
+        let mut host = Host::new(name, address, dir, tls, &self.network, random);
+        host.domain = domain;
+        host
+    }
+
+    /// The CA of all certificates, in PEM.
+    pub(super) fn authority(&self) -> String {
+        fs::read_to_string(self.pki.path("ca.crt")).expect("the directory is ours")
     }
 
     /// An address that no machine has had.
@@ -249,8 +264,12 @@ impl World {
             true => Chat::end(&mut self) + ", ",
             false => String::new(),
         };
+        let remote = match self.remote.is_some() {
+            true => Remote::end(&mut self) + ", ",
+            false => String::new(),
+        };
         format!(
-            "{chat}{}, in order after {settled} ms; {faults}",
+            "{chat}{remote}{}, in order after {settled} ms; {faults}",
             self.end()
         )
     }
@@ -293,6 +312,10 @@ impl World {
         }
         if let Some(chat) = &mut self.chat {
             chat.step(self.now, &mut self.hosts, talks);
+        }
+        if let Some(mut remote) = self.remote.take() {
+            remote.step(self, talks);
+            self.remote = Some(remote);
         }
         if self.now.is_multiple_of(4) {
             for bridge in &mut self.bridges {
