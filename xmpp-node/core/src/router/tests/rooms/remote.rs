@@ -1,4 +1,6 @@
 //! Users of other servers in our rooms.
+//!
+//! Length: all tests share the methods that act as those servers.
 
 use super::*;
 use crate::modules::archive;
