@@ -7,24 +7,28 @@ import asyncio
 import socket
 import ssl
 import time
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 
-from harness import CEILING, DOMAIN, SASL, TOLERANT, Authority, Cluster, Node, Stream, eventually, trusting
+from harness import CEILING, DOMAIN, SASL, TOLERANT, Authority, Cluster, Harness, Node, Stream, eventually, trusting
 from stream import SM, STANZA_ERRORS, STREAMS
 
 REMOTE = "remote.test"
 ANN = f"ann@{DOMAIN}"
+#: The files of a certificate and its key.
+Pair = tuple[Path, Path]
 
 
-def header(source=REMOTE, to=DOMAIN):
+def header(source: str = REMOTE) -> str:
     namespaces = f"xmlns='jabber:server' xmlns:stream='{STREAMS}' xmlns:db='jabber:server:dialback'"
-    return f"<stream:stream {namespaces} from='{source}' to='{to}' version='1.0'>"
+    return f"<stream:stream {namespaces} from='{source}' to='{DOMAIN}' version='1.0'>"
 
 
-def message(content, identity="m", source=REMOTE):
+def message(content: str, identity: object = "m", source: str = REMOTE) -> str:
     return f"<message from='bob@{source}/x' to='{ANN}/desk' id='{identity}' type='chat'>{content}</message>"
 
 
@@ -35,14 +39,14 @@ class Site:
     #: STARTTLS; direct TLS is on the next port.
     port: int
 
-    def enable(self):
+    def enable(self) -> None:
         address = f"{REMOTE}=127.0.0.1:{self.port + 2}"
         self.node.xmpp("federation", "enable", "--allow", REMOTE, "--ca-file", self.authority.certificate, "--direct-address", address)
 
-    def issue(self, name=REMOTE):
+    def issue(self, name: str = REMOTE) -> Pair:
         return self.authority.issue(name, f"DNS:{name}")
 
-    async def connect(self, pair=None, direct=True):
+    async def connect(self, pair: Pair | None, direct: bool = True) -> Stream:
         context = trusting(self.node.ca)
         context.set_alpn_protocols(["xmpp-server"])
         if pair:
@@ -58,7 +62,7 @@ class Site:
         stream.listen()
         return stream
 
-    async def authenticated(self, pair, managed=False, direct=True):
+    async def authenticated(self, pair: Pair, managed: bool = False, direct: bool = True) -> Stream:
         stream = await self.connect(pair, direct)
         stream.send(header())
         await stream.next()
@@ -70,16 +74,16 @@ class Site:
             await stream.enable()
         return stream
 
-    async def ann(self):
+    async def ann(self) -> Stream:
         self.node.user("ann", "correct horse")
         return await Stream.user(self.node, ANN, "correct horse", "desk")
 
     @asynccontextmanager
-    async def receiving(self, pair):
+    async def receiving(self, pair: Pair) -> AsyncIterator[asyncio.Future]:
         """Accepts the node's link, and yields a future of its reader, from which stanzas follow."""
         link = asyncio.get_running_loop().create_future()
 
-        async def accept(reader, writer):
+        async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             await reader.readuntil(b"xml:lang='en'>")
             writer.write((header().replace(">", " id='1'>") + "<stream:features/>").encode())
             await reader.readuntil(b"</db:result>")
@@ -96,12 +100,12 @@ class Site:
             if link.done():
                 link.result()[1].transport.abort()
 
-    def refusals(self):
+    def refusals(self) -> dict[str, str]:
         return {it["cause"]: it["detail"] for it in self.node.status()["federation"]["refusals"]}
 
 
 @asynccontextmanager
-async def site(harness, more=""):
+async def site(harness: Harness, more: str = "") -> AsyncIterator[Site]:
     port = harness.port + 10
     settings = f'[federation]\nlisten = "127.0.0.1:{port}"\ndirect_listen = "127.0.0.1:{port + 1}"\n{more}'
     with Cluster(harness.directory, harness.binaries, harness.port, size=1, settings=[TOLERANT, settings], off=["web"]) as cluster:
@@ -109,19 +113,19 @@ async def site(harness, more=""):
         yield Site(cluster.nodes[0], Authority(harness.directory, "remote-ca"), port)
 
 
-def listens(port):
+def listens(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-async def acknowledged(stream, count):
+async def acknowledged(stream: Stream, count: int) -> int:
     stream.send(f"<r xmlns='{SM}'/>")
     while (h := int((await stream.next()).get("h"))) < count:
         pass
     return h
 
 
-async def test_the_ports_follow_the_setting_and_a_busy_one_is_retried(harness):
+async def test_the_ports_follow_the_setting_and_a_busy_one_is_retried(harness: Harness) -> None:
     async with site(harness) as ours:
         assert not listens(ours.port) and not listens(ours.port + 1)
         with socket.create_server(("127.0.0.1", ours.port)):
@@ -135,7 +139,7 @@ async def test_the_ports_follow_the_setting_and_a_busy_one_is_retried(harness):
         await eventually(lambda: not listens(ours.port) and not listens(ours.port + 1), "the ports are closed")
 
 
-async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness):
+async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness: Harness) -> None:
     async with site(harness) as ours:
         ours.enable()
         pair, ann = ours.issue(), await ours.ann()
@@ -176,7 +180,7 @@ async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness):
             assert "id='large'" in bounce and f"<policy-violation xmlns='{STANZA_ERRORS}'" in bounce
 
 
-async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(harness):
+async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(harness: Harness) -> None:
     async with site(harness, "streams_per_domain = 2") as ours:
         ours.enable()
         pair, short = ours.issue(), ours.authority.issue("short", f"DNS:{REMOTE}")
@@ -198,7 +202,7 @@ async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(har
         assert await stream.error() == "system-shutdown"
 
 
-async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harness):
+async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harness: Harness) -> None:
     async with site(harness, "stanzas_per_second = 400") as ours:
         ours.enable()
         ann, stream = await ours.ann(), await ours.authenticated(ours.issue())
