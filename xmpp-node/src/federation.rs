@@ -157,7 +157,7 @@ impl Federation {
     }
 }
 
-async fn system_roots() -> RootCertStore {
+pub(crate) async fn system_roots() -> RootCertStore {
     // A simulated clock would run on while a real thread works.
     if cfg!(test) {
         return RootCertStore::empty();

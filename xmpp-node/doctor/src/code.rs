@@ -117,6 +117,7 @@ codes! {
     FederationNameMissing = "federation_name_missing", "No certificate is valid for a domain, room service or bridge that federates.";
     FederationPrivateCa = "federation_private_ca", "The certificate of a name that federates is not from a CA that the system trusts.";
     FederationLinkFailing = "federation_link_failing", "The link to a remote server fails, and stanzas are queued for it.";
+    ServersRefused = "servers_refused", "A node rejected remote servers in the last 15 minutes because of a certificate, the policy, a stream error or a limit.";
     FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";

@@ -1,7 +1,9 @@
 //! Findings about federation that need no I/O: from a node's status, and from the trial of a remote domain.
 
 use xmpp_node_api::admin::{FederationMode, FederationTrial, TrialStep};
-use xmpp_node_api::status::{FederatedName, FederationLink, FederationStatus};
+use xmpp_node_api::status::{
+    ClientRefusal, ClientRefusalCause, FederatedName, FederationLink, FederationStatus,
+};
 use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
@@ -36,6 +38,7 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         ));
         found.push(finding);
     }
+    found.extend(status.refusals.iter().filter_map(refusal));
     if status.spam_reports > 0 {
         let what = "users have reported spam or abuse";
         let finding = Finding::new(Code::SpamReported, Severity::Notice, "federation", what)
@@ -48,7 +51,7 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
 
 fn ports(node: &str, status: &FederationStatus) -> Option<Finding> {
     let all = status.ports.iter();
-    let closed = all.filter_map(|it| Some(format!("{}: {}", it.address, it.error.as_ref()?)));
+    let closed = all.filter_map(|it| Some(format!("{}: {}", it.address, it.failure()?)));
     let closed: Vec<String> = closed.collect();
     (!closed.is_empty()).then(|| {
         let what = format!("{node} cannot open a port for remote servers");
@@ -91,6 +94,46 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
         Finding::new(Code::FederationPrivateCa, severity, object, what)
             .seen(format!("the system CAs of {node} do not trust it"))
             .mended_by(fix)
+    })
+}
+
+/// Every public port meets scanners, so causes before a server has named itself are left out.
+fn refusal(refusal: &ClientRefusal) -> Option<Finding> {
+    use ClientRefusalCause::{Limit, ServerCertificate, ServerPolicy, ServerStream};
+    let (severity, fix) = match refusal.cause {
+        Limit => (
+            Severity::Warning,
+            "raise the reported limit in the section [federation] of node.toml, and restart the node",
+        ),
+        ServerCertificate | ServerPolicy | ServerStream => (
+            Severity::Notice,
+            "if that server should be accepted, run `xmpp federation test` with its domain",
+        ),
+        _ => return None,
+    };
+    let ClientRefusal {
+        cause,
+        detail,
+        from,
+        count,
+        at,
+        ..
+    } = refusal;
+    let what = format!("remote servers are rejected: {detail}");
+    let finding = Finding::new(
+        Code::ServersRefused,
+        severity,
+        format!("cause {}", cause.as_str()),
+        what,
+    )
+    .seen(format!(
+        "rejections: {count}, most recently from {from} at {}",
+        at.shown()
+    ))
+    .mended_by(fix);
+    Some(Finding {
+        since: Some(refusal.since),
+        ..finding
     })
 }
 
@@ -238,6 +281,31 @@ mod tests {
         assert_eq!(kinds(&found), codes.map(|it| (it, Severity::Fault)));
         assert_eq!(found[0].evidence, ["192.0.2.1:5269: in use"]);
         assert!(found[1].fix.contains("for a.test, rooms.a.test from"));
+    }
+
+    #[test]
+    fn a_node_that_is_not_ready_and_a_scanner_are_no_findings() {
+        let found = found(FederationMode::Open, |status| {
+            status.ports.push(FederationPort {
+                address: ([192, 0, 2, 1], 5269).into(),
+                direct_tls: false,
+                error: Some(FederationPort::NOT_READY.to_owned()),
+            });
+            let causes = [
+                ClientRefusalCause::Tls,
+                ClientRefusalCause::ServerCertificate,
+            ];
+            status.refusals.extend(causes.map(|cause| ClientRefusal {
+                cause,
+                detail: "why".to_owned(),
+                from: "192.0.2.2".to_owned(),
+                since: NOW,
+                at: NOW,
+                count: 1,
+                logins: 0,
+            }));
+        });
+        assert_eq!(kinds(&found), [("servers_refused", Severity::Notice)]);
     }
 
     #[test]

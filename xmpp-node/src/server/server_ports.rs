@@ -52,7 +52,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
         for listener in &mut listeners {
             if !is_serving {
                 listener.guard = None;
-                listener.status.error = Some("the node is not ready".to_owned());
+                listener.status.error = Some(FederationPort::NOT_READY.to_owned());
             } else if listener.guard.is_none() {
                 listener.open(&node, &shared);
             }

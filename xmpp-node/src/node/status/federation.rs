@@ -4,17 +4,17 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{self, Mode};
 use xmpp_core::modules::{contact_addresses, spam_reports};
 use xmpp_core::router::{LinkFault, Route, Router, Session};
 use xmpp_node_api::admin::FederationMode;
 use xmpp_node_api::status::{
-    FederatedName, FederationLink, FederationStatus, LinkState, NodeId, QueueStatus,
+    FederatedName, FederationLink, FederationPort, FederationStatus, LinkState, NodeId, QueueStatus,
 };
 use xmpp_node_api::time::Timestamp;
 
+use crate::federation::system_roots;
 use crate::federation::trust::{self, CertificateFault};
 use crate::node::Node;
 
@@ -34,9 +34,19 @@ impl PrivateIssuers {
 impl Node {
     /// `None` if federation is disabled and the node has closed its ports.
     pub(crate) fn federation_status(&self) -> Option<FederationStatus> {
-        let ports = self.federation.ports();
-        if ports.is_empty() && !federation::is_enabled(&self.streams.applied.router()) {
-            return None;
+        let mut ports = self.federation.ports();
+        if ports.is_empty() {
+            federation::is_enabled(&self.streams.applied.router()).then_some(())?;
+            let pending = self.settings.listen.servers.iter();
+            ports.extend(pending.map(|&(address, direct_tls)| FederationPort {
+                address,
+                direct_tls,
+                error: Some(FederationPort::NOT_READY.to_owned()),
+            }));
+        }
+        let mut refusals = self.federation.refusals();
+        for it in &mut refusals {
+            it.detail = printable(&it.detail);
         }
         let mut names = names(&self.streams.applied.router());
         for it in &mut names {
@@ -55,6 +65,7 @@ impl Node {
             names,
             ports,
             incoming_streams,
+            refusals,
             failing_links,
             failing,
             sent: totals.sent,
@@ -85,23 +96,20 @@ impl Node {
             Some((self.federation.certificate(&it.name)?.cert.clone(), it.name))
         };
         let chains: Vec<_> = names.into_iter().filter_map(chain).collect();
-        let mut leaves = chains.iter().filter_map(|(chain, _)| chain.first());
-        if leaves.all(|it| self.private_issuers.known().contains_key(it)) {
+        let is_checked = chains
+            .iter()
+            .filter_map(|(chain, _)| chain.first())
+            .all(|it| self.private_issuers.known().contains_key(it));
+        if is_checked {
             return;
         }
-        let checked = tokio::task::spawn_blocking(move || {
-            let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-            let verdicts = chains.iter().filter_map(|(chain, name)| {
-                let is_private =
-                    trust::verify(chain, name, &roots) == Err(CertificateFault::UnknownIssuer);
-                Some((chain.first()?.clone(), is_private))
-            });
-            verdicts.collect::<HashMap<_, _>>()
+        let roots = system_roots().await;
+        let verdicts = chains.iter().filter_map(|(chain, name)| {
+            let is_private =
+                trust::verify(chain, name, &roots) == Err(CertificateFault::UnknownIssuer);
+            Some((chain.first()?.clone(), is_private))
         });
-        if let Ok(checked) = checked.await {
-            *self.private_issuers.known() = checked;
-        }
+        *self.private_issuers.known() = verdicts.collect();
     }
 
     /// The first `limit` matching links, failing ones first and then by their queues, and the number of all that match.

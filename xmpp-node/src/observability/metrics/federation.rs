@@ -28,7 +28,11 @@ impl Collector for FederationMetrics {
         let Some(status) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) else {
             return Ok(());
         };
-        let closed = status.ports.iter().filter(|it| it.error.is_some()).count() as u64;
+        let closed = status
+            .ports
+            .iter()
+            .filter(|it| it.failure().is_some())
+            .count() as u64;
         for (name, help, value) in [
             ("federation_links", "Links to remote servers.", status.links),
             (
