@@ -27,7 +27,7 @@ fn mode(member: &Member) -> Option<FederationMode> {
 
 #[tokio::test]
 async fn the_field_switches_federation_on_and_off() {
-    let (mut world, member) = started("127.88.0.71").await;
+    let (mut world, member) = started("127.88.0.151").await;
     let pods = |world: &World| world.server.get("statefulsets", "xmpp")["spec"].clone();
     let before = pods(&world);
     let asked = json!({ "blocked": ["spam.test", "manual.test"], "abuseAddress": "mailto:abuse@example.test" });
@@ -68,7 +68,7 @@ async fn the_field_switches_federation_on_and_off() {
 
 #[tokio::test]
 async fn the_generated_certificate_follows_the_opened_room_services() {
-    let (mut world, member) = started("127.88.0.73").await;
+    let (mut world, member) = started("127.88.0.153").await;
     member.state().level = 6;
     for services in [vec!["rooms.test"], Vec::new()] {
         edit(&mut world, json!({ "roomServices": services })).await;
@@ -81,7 +81,7 @@ async fn the_generated_certificate_follows_the_opened_room_services() {
 
 #[tokio::test]
 async fn a_wrong_entry_is_reported_and_does_not_hold_back_a_stricter_mode() {
-    let (mut world, member) = started("127.88.0.72").await;
+    let (mut world, member) = started("127.88.0.152").await;
     member.state().level = 6;
     edit(&mut world, json!({})).await;
     edit(
