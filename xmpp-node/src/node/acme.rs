@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
-use xmpp_core::modules::{acme, erasure, invitations, jitsi, upload};
+use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, upload};
 use xmpp_core::router::Router;
 
 pub(crate) use self::ca::new_account_key;
@@ -71,8 +71,11 @@ impl Node {
         });
         let services = router.room_services().map(|it| &it.domain);
         let services = services.filter(|it| !erasure::is_suspended(router, it));
+        let bridges = federation::settings(router).bridges.iter();
+        let bridges = bridges.filter(|it| federation::policy(router, it).is_some());
         let served = domains
             .chain(services)
+            .chain(bridges)
             .filter(|it| !is_of_jitsi(router, it));
         let excluded = &acme::state(router).settings.exclude;
         let all = served.cloned().chain(public_hosts(router));
