@@ -139,7 +139,7 @@ fn with_shared_nick() -> Router {
     let (nick, mut first) = (nick.clone(), first.clone());
     first.others.push(Client {
         address: Jid::parse("ann@example.test/phone").expect("an address"),
-        session: id(77),
+        session: Some(id(77)),
         presence: first.presence.clone(),
     });
     rooms_mut(&mut router).change(BareJid::of(rooms::ROOM).expect("bare"), |room| {
