@@ -17,7 +17,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use xmpp_doctor::Finding;
 use xmpp_doctor::archive::pack;
-use xmpp_node_api::admin::{Bridge, BridgeLimits};
+use xmpp_node_api::admin::{Bridge, BridgeLimits, FederationLinks, FederationState};
 use xmpp_node_api::config::Config;
 use xmpp_node_api::status::NodeStatus;
 
@@ -131,6 +131,8 @@ macro_rules! told_as_json {
 
 told_as_json!(
     NodeStatus,
+    FederationState,
+    FederationLinks,
     Vec<BridgeFacts>,
     Vec<Finding>,
     Vec<CertificateFacts>,

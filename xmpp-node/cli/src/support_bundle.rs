@@ -275,7 +275,7 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
     }
     if status.federation.is_some() {
         match in_time(client.request(call::ShowFederation {})).await {
-            Ok(state) => bundle.add("federation.json", "show_federation", &state),
+            Ok(state) => bundle.add("federation.json", "show_federation", &*state),
             Err(why) => bundle.lacks("federation.json", why),
         }
         match in_time(client.request(call::ListFederationLinks { remote: None })).await {
