@@ -67,6 +67,7 @@ use crate::security::tls::{addresses, validity};
 
 use authentication::{Pending, Question, anonymous};
 pub(crate) use bound::FREE_BYTES;
+pub(crate) use completion::Completer;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 pub(crate) use ending::close;

@@ -18,7 +18,7 @@ use crate::store::Store;
 
 /// The state of a stream while it delivers deferred replies.
 #[derive(Default)]
-pub(super) struct Completer {
+pub(crate) struct Completer {
     /// The lookup of the last deferred item. The next three fields belong to it.
     lookup: u64,
     rows: Option<(Query, Answer)>,
@@ -30,7 +30,7 @@ pub(super) struct Completer {
 
 impl Completer {
     /// The stanza for the item at this position; `None` until [`Self::read`] has returned.
-    pub(super) fn complete(
+    pub(crate) fn complete(
         &mut self,
         (store, router, session): (&Arc<Store>, &Router, &Session),
         position: u64,
@@ -79,7 +79,7 @@ impl Completer {
     }
 
     /// Waits for the rows that are being read, or for ever if there are none. Cancel-safe.
-    pub(super) async fn read(&mut self) {
+    pub(crate) async fn read(&mut self) {
         let Some(reading) = &mut self.reading else {
             return std::future::pending().await;
         };

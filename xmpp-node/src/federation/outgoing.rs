@@ -34,7 +34,9 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, info};
 use xmpp_core::modules::federation;
-use xmpp_core::router::{LinkFault, SessionId};
+use xmpp_core::modules::store::Deferred;
+use xmpp_core::router::{LinkFault, Router, Session, SessionId};
+use xmpp_core::stanza::RoutedStanza;
 
 use self::attachment::Attachment;
 use self::dialer::{Dialer, Dialled};
@@ -46,7 +48,7 @@ use self::negotiation::{Credentials, Pair};
 pub(crate) use self::network::Socket;
 pub(crate) use self::network::{Network, SystemNetwork};
 use super::Federation;
-use crate::connection::Welcome;
+use crate::connection::{Completer, Welcome};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
@@ -58,19 +60,28 @@ pub(crate) struct Links {
     proposals: Arc<Proposals>,
     contact: Arc<LeaderContact>,
     welcome: watch::Receiver<Welcome>,
-    keys: Arc<dyn Keys>,
+    host: Arc<dyn Host>,
     network: Arc<dyn Network>,
 }
 
-/// Where the credentials come from.
+/// The keys and the store of the node.
 #[async_trait]
-trait Keys: Debug + Send + Sync {
+trait Host: Debug + Send + Sync {
     /// The credentials of a local domain; `None` while the node belongs to no cluster.
     async fn credentials(&self, local: &str) -> Option<Credentials>;
+
+    /// See [`Completer::complete`].
+    fn complete(
+        &self,
+        completer: &mut Completer,
+        state: (&Router, &Session),
+        position: u64,
+        item: &Deferred,
+    ) -> Option<RoutedStanza>;
 }
 
 #[async_trait]
-impl Keys for Federation {
+impl Host for Federation {
     async fn credentials(&self, local: &str) -> Option<Credentials> {
         let roots = self.roots().await;
         Some(Credentials {
@@ -79,6 +90,16 @@ impl Keys for Federation {
             certificate: self.shown_for(local),
             dialback: self.dialback()?,
         })
+    }
+
+    fn complete(
+        &self,
+        completer: &mut Completer,
+        (router, session): (&Router, &Session),
+        position: u64,
+        item: &Deferred,
+    ) -> Option<RoutedStanza> {
+        completer.complete((&self.context.store, router, session), position, item)
     }
 }
 
@@ -90,7 +111,7 @@ impl Links {
             proposals: Arc::clone(&context.proposals),
             contact: Arc::clone(&context.contact),
             welcome: context.welcome.subscribe(),
-            keys: federation,
+            host: federation,
             network,
         })
     }
@@ -181,7 +202,7 @@ impl Links {
         discovered: &Discovered,
         deadline: Instant,
     ) -> Result<Dialled, Failure> {
-        let credentials = self.keys.credentials(pair.local).await;
+        let credentials = self.host.credentials(pair.local).await;
         let no_key = || Failure::new(LinkFault::Connect, "this node has no sealing key yet");
         let dialer = Dialer {
             network: &*self.network,

@@ -8,6 +8,8 @@
 //!
 //! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives, in bursts of up to 2 MiB.
 
+mod filling;
+
 use std::io;
 use std::time::Duration;
 
@@ -15,18 +17,14 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, split};
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
-use xmpp_core::jid::Jid;
-use xmpp_core::ns;
-use xmpp_core::router::{Item, LinkFault, Session, ping_id};
-use xmpp_core::stanza::Kind;
+use xmpp_core::router::{LinkFault, Session, ping_id};
 use xmpp_core::stream::confirmation::Mode;
 use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
-use xmpp_core::xml::element;
 
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, READ_BYTES, Stream, TOO_MUCH_DATA, next_step};
-use crate::connection::Outgoing;
+use crate::connection::{Completer, Outgoing};
 
 /// How a link has ended.
 #[derive(Debug)]
@@ -60,6 +58,8 @@ struct Link<'a> {
     has_more: bool,
     /// The next stanza must wait until all earlier ones are confirmed.
     is_draining: bool,
+    /// Exists while deferred replies are being delivered.
+    completer: Option<Box<Completer>>,
     /// The bytes that the peer may still send.
     allowance: usize,
     idle_at: Duration,
@@ -93,6 +93,7 @@ pub(super) async fn serve(
         start: Instant::now(),
         has_more: true,
         is_draining: false,
+        completer: None,
         allowance: MAX_ALLOWANCE,
         idle_at: IDLE_TIMEOUT,
         closing: None,
@@ -120,6 +121,7 @@ pub(super) async fn serve(
                 Err(error) => link.broken = Some((error, link.start.elapsed() + LINGER)),
             },
             () = attachment.signal.changed() => {}
+            () = rows(&mut link.completer) => {}
             _ = gate.changed() => {}
             () = &mut alarm => {}
         }
@@ -137,6 +139,14 @@ pub(super) async fn serve(
     (end, link.in_flight.written())
 }
 
+/// Waits for the rows that a deferred reply needs, if there is one.
+async fn rows(completer: &mut Option<Box<Completer>>) {
+    match completer {
+        Some(completer) => completer.read().await,
+        None => std::future::pending().await,
+    }
+}
+
 impl Link<'_> {
     /// Does everything that needs no waiting.
     fn advance(&mut self) -> Result<(), End> {
@@ -152,9 +162,10 @@ impl Link<'_> {
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
             if self.closing.is_none() && attachment.links.contact.is_open() {
-                self.fill(session, now);
+                self.fill(&router, session, now);
             }
             self.has_more = session.queue.end() > self.in_flight.written();
+            self.completer.take_if(|_| !self.has_more);
         }
         self.tick(now)
     }
@@ -198,51 +209,6 @@ impl Link<'_> {
 
     fn is_confirmed_by_closing(&self) -> bool {
         self.negotiated.mode == Mode::Plain && self.closing.is_some() && self.is_sent()
-    }
-
-    /// Copies stanzas from the queue to the write buffer.
-    fn fill(&mut self, session: &Session, now: Duration) {
-        let Some(route) = session.route() else { return };
-        let clock = self.attachment.links.applied.stamp();
-        self.is_draining &= !self.in_flight.is_empty();
-        for item in session.queue.after(self.in_flight.written()) {
-            if self.is_draining || !self.in_flight.has_room() || self.out.len() >= FILL_BYTES {
-                break;
-            }
-            let position = self.in_flight.written() + 1;
-            let delay = delay(item, clock, &route.local);
-            // A delay must not make a stanza too large.
-            match self.write(item, &delay).or_else(|| self.write(item, "")) {
-                Some(bytes) => {
-                    self.in_flight.wrote(bytes, now);
-                    self.allowance = MAX_ALLOWANCE.min(self.allowance + 2 * bytes);
-                    self.idle_at = now + IDLE_TIMEOUT;
-                    self.is_draining = position <= route.careful_until;
-                }
-                None if self.in_flight.is_empty() => {
-                    self.attachment.too_large(position);
-                    self.in_flight.skip();
-                }
-                None => self.is_draining = true,
-            }
-            if self.is_draining {
-                self.in_flight.hurry();
-            }
-            self.ask(now);
-        }
-    }
-
-    /// Appends a stanza and returns its size, unless it exceeds the peer's limit.
-    fn write(&mut self, item: &Item, insert: &str) -> Option<usize> {
-        let (before, to) = (self.out.len(), item.recipient().map(Jid::as_str));
-        item.stanza
-            .write_to_server(&mut self.out.bytes, to, insert.as_bytes());
-        let bytes = self.out.len() - before;
-        if self.negotiated.max_bytes.is_some_and(|max| bytes > max) {
-            self.out.bytes.truncate(before);
-            return None;
-        }
-        Some(bytes)
     }
 
     /// Appends a request for confirmation if one is due.
@@ -362,28 +328,9 @@ impl Link<'_> {
     }
 }
 
-/// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child, and an earlier delay stays the only one.
-fn delay(item: &Item, clock: u64, local: &str) -> String {
-    let stanza = &item.stanza;
-    let has_waited = clock.saturating_sub(item.stamp) >= LATE_MILLISECONDS;
-    if !has_waited || stanza.kind == Kind::Iq || stanza.has_child("delay", ns::DELAY) {
-        return String::new();
-    }
-    let stamp = i64::try_from(item.stamp).unwrap_or(i64::MAX);
-    let stamp = jiff::Timestamp::from_millisecond(stamp).unwrap_or_default();
-    let delay = element("delay").ns(ns::DELAY).attr("from", local);
-    delay
-        .attr("stamp", format_args!("{stamp:.3}"))
-        .empty()
-        .into()
-}
-
-const FILL_BYTES: usize = 64 << 10;
 const MAX_ALLOWANCE: usize = 2 << 20;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 const UNANSWERED_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a link that has ended may still read and write.
 const LINGER: Duration = Duration::from_millis(500);
-/// Clients take a delayed message of a room for history, so the time to establish a link does not count as a delay.
-const LATE_MILLISECONDS: u64 = 5000;

@@ -15,18 +15,20 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use xmpp_core::framer::{self, Frame, Framer};
 use xmpp_core::modules::federation::{self, Change, Mode};
+use xmpp_core::modules::store::Deferred;
 use xmpp_core::ns;
 use xmpp_core::router::{
-    BatchBuilder, Command, Level, Limits, NodeRun, OnConflict, Session, SessionId, StanzaPacker,
+    BatchBuilder, Command, Level, Limits, NodeRun, OnConflict, Router, Session, SessionId,
+    StanzaPacker,
 };
-use xmpp_core::stanza::Stanza;
+use xmpp_core::stanza::{RoutedStanza, Stanza};
 use xmpp_core::stream::server::{DialbackSecret, header};
 use xmpp_node_api::config::{self, Clients};
 
 use super::super::negotiation::Credentials;
-use super::super::{Keys, Links};
+use super::super::{Host, Links};
 use super::network::MockNetwork;
-use crate::connection::Welcome;
+use crate::connection::{Completer, Welcome};
 use crate::observability::metrics::Metrics;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
@@ -89,16 +91,26 @@ pub(super) fn packed(text: &str, to: &str) -> StanzaPacker {
 }
 
 #[derive(Debug)]
-struct TestKeys;
+struct TestHost;
 
 #[async_trait]
-impl Keys for TestKeys {
+impl Host for TestHost {
     async fn credentials(&self, _: &str) -> Option<Credentials> {
         Some(Credentials {
             roots: Arc::clone(&KEYS.0),
             certificate: Arc::clone(&KEYS.1[0]),
             dialback: dialback(),
         })
+    }
+
+    fn complete(
+        &self,
+        _: &mut Completer,
+        _: (&Router, &Session),
+        _: u64,
+        item: &Deferred,
+    ) -> Option<RoutedStanza> {
+        Some(item.placeholder())
     }
 }
 
@@ -251,7 +263,7 @@ impl Member {
             proposals: Arc::new(Proposals::new(run)),
             contact: Arc::new(LeaderContact::new(Duration::from_secs(2))),
             welcome: welcome.subscribe(),
-            keys: Arc::new(TestKeys),
+            host: Arc::new(TestHost),
             network: Arc::new(network.clone()),
         };
         Self {

@@ -1,3 +1,5 @@
+//! The negotiation with each kind of peer, as tables of what it sends.
+
 use super::*;
 use crate::framer::{Framer, Limits};
 

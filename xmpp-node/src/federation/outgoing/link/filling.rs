@@ -1,0 +1,92 @@
+//! Copies stanzas from the queue of a route to the write buffer of its link. Unlike those for clients, they get no `<stanza-id/>`.
+
+use std::time::Duration;
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::store::Deferred;
+use xmpp_core::ns;
+use xmpp_core::router::{Item, Router, Session};
+use xmpp_core::stanza::Kind;
+use xmpp_core::xml::element;
+
+use super::{IDLE_TIMEOUT, Link, MAX_ALLOWANCE};
+
+impl Link<'_> {
+    /// Appends stanzas until the buffer or the window is full, or a deferred reply must wait for its rows.
+    pub(super) fn fill(&mut self, router: &Router, session: &Session, now: Duration) {
+        let Some(route) = session.route() else { return };
+        let clock = self.attachment.links.applied.stamp();
+        self.is_draining &= !self.in_flight.is_empty();
+        for item in session.queue.after(self.in_flight.written()) {
+            if self.is_draining || !self.in_flight.has_room() || self.out.len() >= FILL_BYTES {
+                break;
+            }
+            let position = self.in_flight.written() + 1;
+            let mut completed = None;
+            if let Some(deferred) = Deferred::of(&item.stanza) {
+                let (host, completer) = (
+                    &self.attachment.links.host,
+                    self.completer.get_or_insert_default(),
+                );
+                let Some(stanza) = host.complete(completer, (router, session), position, &deferred)
+                else {
+                    break;
+                };
+                completed.insert(item.clone()).stanza = stanza;
+            }
+            let item = completed.as_ref().unwrap_or(item);
+            let delay = delay(item, clock, &route.local);
+            // A delay must not make a stanza too large.
+            match self.write(item, &delay).or_else(|| self.write(item, "")) {
+                Some(bytes) => {
+                    self.in_flight.wrote(bytes, now);
+                    self.allowance = MAX_ALLOWANCE.min(self.allowance + 2 * bytes);
+                    self.idle_at = now + IDLE_TIMEOUT;
+                    self.is_draining = position <= route.careful_until;
+                }
+                None if self.in_flight.is_empty() => {
+                    self.attachment.too_large(position);
+                    self.in_flight.skip();
+                }
+                None => self.is_draining = true,
+            }
+            if self.is_draining {
+                self.in_flight.hurry();
+            }
+            self.ask(now);
+        }
+    }
+
+    /// Appends a stanza and returns its size, unless it exceeds the peer's limit.
+    fn write(&mut self, item: &Item, insert: &str) -> Option<usize> {
+        let (before, to) = (self.out.len(), item.recipient().map(Jid::as_str));
+        item.stanza
+            .write_to_server(&mut self.out.bytes, to, insert.as_bytes());
+        let bytes = self.out.len() - before;
+        if self.negotiated.max_bytes.is_some_and(|max| bytes > max) {
+            self.out.bytes.truncate(before);
+            return None;
+        }
+        Some(bytes)
+    }
+}
+
+/// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child, and an earlier delay stays the only one.
+fn delay(item: &Item, clock: u64, local: &str) -> String {
+    let stanza = &item.stanza;
+    let has_waited = clock.saturating_sub(item.stamp) >= LATE_MILLISECONDS;
+    if !has_waited || stanza.kind == Kind::Iq || stanza.has_child("delay", ns::DELAY) {
+        return String::new();
+    }
+    let stamp = i64::try_from(item.stamp).unwrap_or(i64::MAX);
+    let stamp = jiff::Timestamp::from_millisecond(stamp).unwrap_or_default();
+    let delay = element("delay").ns(ns::DELAY).attr("from", local);
+    delay
+        .attr("stamp", format_args!("{stamp:.3}"))
+        .empty()
+        .into()
+}
+
+const FILL_BYTES: usize = 64 << 10;
+/// Clients take a delayed message of a room for history, so the time to establish a link does not count as a delay.
+const LATE_MILLISECONDS: u64 = 5000;
