@@ -44,7 +44,6 @@ mod wording;
 
 use serde::{Deserialize, Serialize};
 
-use self::config::SendLast;
 use self::directory::{Directory, Node};
 use self::notifications::{
     send_last_items, send_subscribed_items, show_to_contact, show_to_remote,
@@ -181,7 +180,7 @@ impl Module for Pep {
             Event::InitialPresence(session) => send_subscribed_items(cx, session),
             Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
             Event::RemoteInterested(owner, client, nodes) => {
-                show_to_remote(cx, owner, client, nodes, SendLast::OnPresence);
+                show_to_remote(cx, owner, client, nodes, config::SendLast::OnPresence);
             }
             Event::AccessAnnounced(user, Access::Granted(to)) => show_to_contact(cx, user, to),
             _ => {}
