@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use xmpp_core::jid::Jid;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress,
@@ -53,7 +54,7 @@ pub(crate) fn wanted(
         }
     }
     for entry in &asked.addresses {
-        let (domain, direct_tls) = (entry.domain.clone(), entry.direct_tls);
+        let (domain, direct_tls) = (remote(&entry.domain), entry.direct_tls);
         match HostPort::new(&entry.host.to_ascii_lowercase(), entry.port()) {
             Ok(address) => drop(wanted.addresses.insert(
                 domain,
@@ -79,10 +80,15 @@ fn policy(domain: FederatedDomain) -> FederationPolicy {
             Some(FederationModeKind::List) => FederationMode::List,
             Some(FederationModeKind::Open) | None => FederationMode::Open,
         },
-        allow: domain.allow.into_iter().collect(),
+        allow: domain.allow.iter().map(|it| remote(it)).collect(),
         push: domain.push,
         reject_strangers: domain.reject_strangers,
     }
+}
+
+/// A remote domain as members store it, which is with Unicode labels. Otherwise the settings would never equal the spec.
+pub(crate) fn remote(name: &str) -> String {
+    Jid::parse(name).map_or_else(|_| name.to_owned(), |it| it.domain().to_owned())
 }
 
 /// A network in canonical form, which members and the API server accept.
@@ -147,7 +153,7 @@ pub(crate) fn member_fault(cluster: &Cluster, members: &[&NodeStatus]) -> Option
         let mut closed = status
             .ports
             .iter()
-            .filter_map(|it| Some((it.address, it.error.as_ref()?)));
+            .filter_map(|it| Some((it.address, it.failure()?)));
         if let Some((address, error)) = closed.next() {
             let message = format!(
                 "{member} cannot listen on {address}: {error}; check that no sidecar uses this port"
@@ -207,6 +213,20 @@ mod tests {
     use super::*;
     use crate::build::tests::cluster;
     use crate::plan::tests::node;
+
+    #[test]
+    fn an_internationalised_domain_is_compared_in_its_stored_form() {
+        let mut cluster = cluster("federation");
+        let asked = serde_json::json!({ "mode": "List", "allow": ["xn--bcher-kva.test"] });
+        cluster.spec.federation = serde_json::from_value(asked).expect("a spec");
+        let (wanted, _) = wanted(&cluster, &Secrets::default(), &Federation::default());
+        assert!(
+            wanted.domains["example.test"]
+                .allow
+                .iter()
+                .eq(["b\u{fc}cher.test"])
+        );
+    }
 
     #[test]
     fn a_network_has_one_form() {

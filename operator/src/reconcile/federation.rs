@@ -12,7 +12,7 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::domains::Fault;
-use crate::federation::{member_fault, parts, summary, wanted};
+use crate::federation::{member_fault, parts, remote, summary, wanted};
 
 /// Key of the cluster's record: the [`Record`].
 const NOTE: &str = "federation";
@@ -120,7 +120,11 @@ impl Reconciler {
     async fn set_federation(&self, sending: &mut Sending<'_>, noted: Option<Record>) -> Result<()> {
         let (ctx, leader) = (sending.ctx, sending.leader.name.as_str());
         let asked = ctx.cluster.spec.federation.as_ref();
-        let blocked: BTreeSet<String> = asked.iter().flat_map(|it| it.blocked.clone()).collect();
+        let blocked: BTreeSet<String> = asked
+            .iter()
+            .flat_map(|it| &it.blocked)
+            .map(|it| remote(it))
+            .collect();
         let abuse_address = asked.and_then(|it| it.abuse_address.clone());
         let held = ctx.request(leader, call::ListBlockedDomains {}).await?;
         let new = &blocked - &BTreeSet::from_iter(held.domains);
