@@ -97,6 +97,12 @@ const FIELDS: &[(&[&str], &str)] = &[
         &["xmpp federation enable", "xmpp federation set"],
         "spec.federation",
     ),
+    (&["xmpp acme "], "spec.tls"),
+    (
+        &["xmpp cluster contacts --set abuse="],
+        "spec.federation.abuseAddress",
+    ),
+    (&["section [federation]"], "spec.config.federation"),
     (&["xmpp store move"], "spec.chat.postgresql"),
     (&["xmpp room serve"], "spec.rooms"),
     (&["xmpp room service add"], "spec.roomServices"),
@@ -178,6 +184,11 @@ mod tests {
                 "to keep it: remove spec.config.clients.plain",
             ),
             ("compare `peer.ca` in node.toml", "kubectl xmpp plan"),
+            ("get one with `xmpp acme enable`", "edit spec.tls in"),
+            (
+                "xmpp cluster contacts --set abuse=mailto:a@a.test",
+                "edit spec.federation.abuseAddress in",
+            ),
             ("fix the configuration file", "under spec.config in"),
             (
                 "run `xmpp chat enable --upload-url URL`",

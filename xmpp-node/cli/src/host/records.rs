@@ -123,6 +123,8 @@ impl Records {
             }
         }
         lines.sort();
+        // A member with several IP addresses reports each port once for each.
+        lines.dedup();
         self.records.extend(lines);
     }
 
