@@ -237,6 +237,21 @@ fn the_vcard_of_a_remote_occupant_comes_from_its_account_but_not_its_keys() {
 }
 
 #[test]
+fn the_delay_of_a_late_message_does_not_reveal_its_server() {
+    let mut place = Place::with_remote(&[EVE]);
+    let delay = format!(
+        "<delay xmlns='{}' from='{REMOTE}' stamp='2020-01-01T00:00:00Z'/>",
+        ns::DELAY
+    );
+    place.receive(
+        EVE,
+        "message",
+        &format!("to='{ROOM}' type='groupchat'>{delay}<body>hi</body>"),
+    );
+    assert_eq!(place.heard("ann"), ["eve: hi"]);
+}
+
+#[test]
 fn the_error_of_a_restarted_server_removes_only_that_client() {
     let mut place = Place::with_remote(&[EVE, LAPTOP, MAX]);
     let bounce = |it| format!("to='{ROOM}/ann' type='error'>{}", error(it));
