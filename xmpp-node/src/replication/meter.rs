@@ -166,7 +166,8 @@ impl Meter {
     }
 }
 
-fn sender_of(session: &Session) -> Cow<'_, str> {
+/// The name of a session's account.
+pub(crate) fn sender_of(session: &Session) -> Cow<'_, str> {
     match session.route() {
         Some(_) => federation::party_name(session.name.as_str()).into(),
         None => session.name.bare_str().into(),

@@ -23,7 +23,7 @@ use xmpp_core::modules::store::{Answer, Command, Failure, Query, journal, outlin
 use xmpp_core::router::{self, Router, Session, SessionId, Traffic};
 
 use super::{QUERY_TIMEOUT, Store, pages};
-use crate::replication::meter::{Account, Cost};
+use crate::replication::meter::{Account, Cost, sender_of};
 use crate::runtime::{lock, ticks};
 
 const WINDOW: u32 = 256 << 10;
@@ -186,7 +186,7 @@ impl Store {
 
     /// The account that pays for the queries of a session.
     pub(crate) fn account(&self, router: &Router, session: &Session) -> Arc<Account> {
-        self.applied.meter().open(router, session.name.bare_str())
+        self.applied.meter().open(router, &sender_of(session))
     }
 
     /// Reads rows for a deferred reply whose page this node does not have.

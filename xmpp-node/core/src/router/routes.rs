@@ -61,8 +61,9 @@ pub struct Route {
     pub careful_until: u64,
     /// The numbers of the last [trial pings](trial_ping_id) that were answered.
     pub trials: Vec<u64>,
-    /// The first stanza of the queue, and the number of failed links on which it was written.
-    writes: (Position, u32),
+    /// The first stanza of the queue, the number of failed links on which it was written, and how many of the last ones in a row
+    /// were [unconfirmed](LinkFault::Unconfirmed).
+    writes: (Position, u32, u32),
     /// When a stanza last passed, or a link ended.
     used: u64,
     /// When `apply` next checks whether the route is idle.

@@ -10,7 +10,7 @@
 //! |---|---|
 //! | rejected | the unconfirmed stanzas are written one at a time; one that is rejected again is bounced |
 //! | lost | the same from the second link on; the stanza is bounced after [`MAX_LOST`] links |
-//! | unconfirmed | after [`MAX_UNCONFIRMED`] links, what was written counts as delivered |
+//! | unconfirmed | after [`MAX_UNCONFIRMED`] such links in a row, what was written counts as delivered |
 
 use serde::{Deserialize, Serialize};
 
@@ -232,12 +232,15 @@ impl Router {
         let (Some(item), Some(route)) = (item, &mut session.route) else {
             return;
         };
-        let (place, before) = route.writes;
-        let writes = 1 + if place == item.position() { before } else { 0 };
-        route.writes = (item.position(), writes);
+        let (writes, unconfirmed) = match route.writes {
+            (place, writes, unconfirmed) if place == item.position() => (writes + 1, unconfirmed),
+            _ => (1, 0),
+        };
+        let unconfirmed = (unconfirmed + 1) * u32::from(cause == LinkFault::Unconfirmed);
+        route.writes = (item.position(), writes, unconfirmed);
         let was_alone = written == first && first <= route.careful_until;
         let condition = match cause {
-            LinkFault::Unconfirmed if writes >= MAX_UNCONFIRMED => {
+            LinkFault::Unconfirmed if unconfirmed >= MAX_UNCONFIRMED => {
                 return self.confirm_route(id, written, context);
             }
             LinkFault::Rejected if was_alone => StanzaCondition::PolicyViolation,

@@ -256,6 +256,8 @@ fn only_the_stanza_that_ends_a_link_twice_is_bounced() {
 #[test]
 fn a_stanza_is_written_on_a_bounded_number_of_links() {
     let mut place = known(&["1", "2", "3"]);
+    fail(&mut place, LinkFault::Unconfirmed, 2);
+    fail(&mut place, LinkFault::Lost, 2);
     for _ in 0..3 {
         assert_eq!(queued(&place, REMOTE).len(), 3);
         fail(&mut place, LinkFault::Unconfirmed, 2);
