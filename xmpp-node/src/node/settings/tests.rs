@@ -122,9 +122,14 @@ fn each_bad_value_is_refused_with_its_key_and_reason() {
             "unknown field `max_stanza`",
         ),
         (
-            format!("{GOOD}\n[federation]\n"),
-            "federation",
-            "unknown field `federation`",
+            format!("{GOOD}\n[gateway]\n"),
+            "gateway",
+            "unknown field `gateway`",
+        ),
+        (
+            with("federation", "streams = 0"),
+            "federation.streams",
+            "must be 1 to 100000",
         ),
         (
             instead("name = \"xmpp1\"\n", ""),

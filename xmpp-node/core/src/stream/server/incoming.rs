@@ -16,6 +16,8 @@
 //! that the cluster has accepted.
 //!
 //! Limits: [`MAX_PAIRS`] pairs of domains on one stream.
+//!
+//! Length: the inputs and actions of the machine, and its states.
 
 mod authentication;
 mod stanzas;
