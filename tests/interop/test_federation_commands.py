@@ -60,6 +60,7 @@ def test_success_means_that_all_members_have_opened_or_closed_their_ports(harnes
         cluster.settled()[-1].kill()
         survivor = next(it for it in cluster.nodes if it.process and it.process.poll() is None)
         assert "not in effect on xmpp" in xmpp(survivor, "federation disable", code=1)
+        assert "only push notifications" in xmpp(survivor, "federation enable", code=1)
 
 
 def test_a_change_keeps_the_other_settings_and_an_error_changes_nothing(node: Node, tmp_path: Path) -> None:
@@ -142,6 +143,8 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
     (number,) = (it["id"] for it in node.xmpp("federation", "reports"))
     for path, form, status in ("block", {"domains": "a b"}, 400), ("block", {"domains": "b.test"}, 303), ("dismiss", {"id": number}, 303):
         assert ask(node.web, f"/federation/{path}", "POST", {**form, "csrf": csrf}, headers)[0] == status
+    for domain, cause in ("c.test", "not in the list"), ("a.b.test", "subdomain of b.test"):
+        assert cause in ask(node.web, "/federation/unblock", "POST", {"domains": domain, "csrf": csrf}, headers)[2]
     assert (xmpp(node, "federation blocked"), node.xmpp("federation", "reports")) == ("b.test\n", [])
     assert "there is no report" in xmpp(node, f"federation dismiss {number}", code=1)
 

@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: The XMPP node {{ $labels.instance }} cannot open a port for remote servers.
           runbook_url: how-to/monitoring.md#xmppfederationportclosed
-      # On the public network, some remote server is always down.
+      # Among many links, one usually fails. Among one or two, it is a partner or an app server that matters.
       - alert: XmppFederationLinksFail
         expr: max by (namespace, xmpp_cluster) (xmpp_federation_failing_links >= xmpp_federation_connected_links and xmpp_ready == 1) > 0
         for: 10m

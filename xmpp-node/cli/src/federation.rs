@@ -164,7 +164,7 @@ async fn configure(
     require_cluster(&status)?;
     let before = client.request(call::ShowFederation {}).await?;
     let first = status.serves.as_ref().map_or("", |it| &it.domain);
-    let change = options.change(&before.settings, first, enables)?;
+    let change = options.change(&before, first, enables)?;
     let contacts = options.contacts();
     if let Some(fault) = contacts.as_ref().and_then(Request::fault) {
         return Err(Failure::Usage(format!("--abuse-address {}", fault.reason)));
@@ -243,15 +243,23 @@ impl Domains {
         }
         let (given, mut changed) = (self.domains.len(), self.domains);
         changed.retain(|it| is_listed(it) != blocks);
-        for domains in changed
-            .chunks(MAX_BLOCKED_PER_REQUEST)
-            .map(<[String]>::to_vec)
-        {
+        for (index, domains) in changed.chunks(MAX_BLOCKED_PER_REQUEST).enumerate() {
+            let domains = domains.to_vec();
             let request = match blocks {
                 true => Request::BlockDomains { domains },
                 false => Request::UnblockDomains { domains },
             };
-            client.call(&request).await?;
+            match client.call(&request).await {
+                Ok(_) => {}
+                Err(ClientError::Refused(mut error)) if index > 0 => {
+                    let count = index * MAX_BLOCKED_PER_REQUEST;
+                    error.message += &format!(
+                        "; the first {count} domains were changed, and you can repeat the command"
+                    );
+                    return Err(ClientError::Refused(error).into());
+                }
+                Err(error) => return Err(error.into()),
+            }
         }
         let (verb, state) = if blocks {
             ("blocked", "already blocked")

@@ -143,6 +143,9 @@ impl Federation {
 pub struct FederationState {
     /// The settings.
     pub settings: Federation,
+    /// For each disabled domain that has federated before, its last mode.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub former_modes: BTreeMap<String, FederationMode>,
     /// The number of blocked domains.
     pub blocked_domains: u64,
     /// All members, sorted by name.

@@ -1,6 +1,7 @@
 //! Reads lists of domains in the forms in which they are published: plain text, CSV, hosts files, and lists from YAML or Lua.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use xmpp_core::jid::Jid;
 
@@ -22,10 +23,16 @@ pub(super) fn parse(text: &str) -> Result<Vec<String>, String> {
         if line.is_empty() || ["//", "--", ";"].iter().any(|it| line.starts_with(it)) {
             continue;
         }
-        let line = ["- ", "0.0.0.0", "127.0.0.1"]
-            .iter()
-            .find_map(|it| line.strip_prefix(it))
-            .unwrap_or(line);
+        let line = match line.split_once([' ', '\t']) {
+            Some(("-", item)) => item,
+            Some((address, host)) if address.parse::<IpAddr>().is_ok() => {
+                match is_builtin_host(host.trim()) {
+                    true => continue,
+                    false => host,
+                }
+            }
+            _ => line,
+        };
         let word = line
             .split([',', ';'])
             .next()
@@ -43,6 +50,11 @@ pub(super) fn parse(text: &str) -> Result<Vec<String>, String> {
         domains.push(found.map_err(|rule| format!("line {} {rule}", index + 1))?);
     }
     Ok(domains)
+}
+
+/// Whether these are the names with which every hosts file begins.
+fn is_builtin_host(names: &str) -> bool {
+    !names.contains('.') || names.starts_with("localhost") || names == "0.0.0.0"
 }
 
 /// One of `domains` that is below a domain in `blocked`, with that domain.
@@ -68,7 +80,7 @@ mod tests {
             "#domain,#severity\na.test;x\nb.test",
             "---\n  - a.test\n  - 'b.test'",
             "-- Lua\n\"a.test\";\n\"b.test\",",
-            "0.0.0.0 a.test\n127.0.0.1\tb.test",
+            "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n0.0.0.0 a.test\n127.0.0.1\tb.test",
         ] {
             assert_eq!(parse(text).expect(text), ["a.test", "b.test"]);
         }

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
-    Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress, Request,
+    Federation, FederationChange, FederationMode, FederationPolicy, FederationState, RemoteAddress,
+    Request,
 };
 use xmpp_node_api::config::Network;
 
@@ -18,7 +19,7 @@ pub(crate) struct Options {
     /// Local domains [default: the first domain].
     #[arg(value_name = "DOMAIN", value_parser = typed_name)]
     domains: Vec<String>,
-    /// With whom the domains federate [default: the current mode; otherwise list if there is an allow list, or open].
+    /// With whom the domains federate [default: the current or last mode; otherwise list with --allow, or open].
     #[arg(long, value_enum)]
     mode: Option<Mode>,
     /// Add remote domains and their subdomains to the allow list.
@@ -85,7 +86,7 @@ impl Options {
     /// The change of the settings `before`. It names only what the options name, so it cannot revert a concurrent change of anything else.
     pub(super) fn change(
         &self,
-        before: &Federation,
+        before: &FederationState,
         first: &str,
         enables: bool,
     ) -> Result<FederationChange, Failure> {
@@ -101,14 +102,21 @@ impl Options {
         };
         let mut domains = BTreeMap::new();
         for name in names.iter().filter(|_| sets_policy) {
-            let old = before.domains.get(name).cloned().unwrap_or_default();
+            let old = before
+                .settings
+                .domains
+                .get(name)
+                .cloned()
+                .unwrap_or_default();
             if old.mode == FederationMode::Off && !enables {
                 return Err(Failure::refused(
                     format!("federation is disabled for {name}"),
                     "run `xmpp federation enable` with the same options",
                 ));
             }
-            domains.insert(name.clone(), self.policy(name, old)?);
+            let mode = before.former_modes.get(name).copied().unwrap_or(old.mode);
+            let policy = self.policy(name, FederationPolicy { mode, ..old })?;
+            domains.insert(name.clone(), policy);
         }
         let ca = match &self.ca_file {
             Some(file) => Some(ca(file)?),
@@ -253,8 +261,11 @@ mod tests {
 
     /// The change for a line that begins with `enable` or `set`, if `a.test` has this policy.
     fn change(line: &str, policy: Value) -> Result<Value, Failure> {
-        let before: Federation =
-            from_value(json!({"domains": {"a.test": policy}})).expect("settings");
+        let before = FederationState {
+            settings: from_value(json!({"domains": {"a.test": policy}})).expect("settings"),
+            former_modes: [("push.test".to_owned(), FederationMode::Push)].into(),
+            ..FederationState::default()
+        };
         let options = Line::try_parse_from(line.split(' ')).expect(line).options;
         let change = options.change(&before, "a.test", line.starts_with("enable"))?;
         Ok(to_value(change).expect("plain data"))
@@ -295,6 +306,14 @@ mod tests {
             )
             .expect("valid"),
             json!({"room_services": {"r.a.test": false}, "addresses": {"b.test": {"address": "192.0.2.1:5270", "direct_tls": true}}})
+        );
+    }
+
+    #[test]
+    fn a_disabled_domain_gets_its_last_mode_back() {
+        assert_eq!(
+            change("enable push.test", json!({})).expect("valid"),
+            json!({"domains": {"push.test": {"mode": "push"}}})
         );
     }
 

@@ -47,6 +47,12 @@ impl Node {
         let stored = federation::settings(&router);
         FederationState {
             settings: settings::shown(stored),
+            former_modes: stored
+                .domains
+                .iter()
+                .filter(|(_, it)| it.former_mode != federation::Mode::Off)
+                .map(|(name, it)| (name.clone(), mode(it.former_mode)))
+                .collect(),
             blocked_domains: stored.blocked.len() as u64,
             members,
         }

@@ -2,6 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
+use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{
     Federation, FederationMember, FederationMode, Request, SpamReport, call,
 };
@@ -179,10 +180,25 @@ async fn block(admin: Admin, mut form: Form) -> Page {
 }
 
 async fn unblock(admin: Admin, mut form: Form) -> Page {
+    let blocked = admin.request(call::ListBlockedDomains {}).await?.domains;
     let request = |form: &Form| {
-        Ok(Request::UnblockDomains {
-            domains: vec![form.trimmed("domains")],
-        })
+        let domain = Jid::parse(&form.trimmed("domains"))
+            .map_or_else(|_| String::new(), |it| it.to_string());
+        if let Some(parent) = blocked
+            .iter()
+            .find(|it| domain.ends_with(&format!(".{it}")))
+        {
+            return Err(invalid(
+                "domains",
+                &format!("is blocked as a subdomain of {parent}, so unblock that domain first"),
+            ));
+        }
+        match blocked.contains(&domain) {
+            true => Ok(Request::UnblockDomains {
+                domains: vec![domain],
+            }),
+            false => Err(invalid("domains", "is not in the list of blocked domains")),
+        }
     };
     if admin.submit(&mut form, request).await {
         return done(SECTION, "", "unblock");

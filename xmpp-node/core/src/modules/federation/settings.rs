@@ -44,6 +44,8 @@ pub struct Policy {
     pub push: bool,
     /// Whether users get no messages from remote strangers.
     pub refuses_strangers: bool,
+    /// While the mode is off, the mode before that. Enabling the domain again must not widen it by accident.
+    pub former_mode: Mode,
 }
 
 /// See [`Policy`].
@@ -104,7 +106,14 @@ impl Settings {
     pub(super) fn change(&mut self, router: &Router, change: Change) -> Result<(), ConfigureError> {
         match change {
             Change::Mode(domain, mode) => {
-                self.change_policy(router, domain, |it| it.mode = mode)?
+                self.change_policy(router, domain, |it| {
+                    it.former_mode = match (it.mode, mode) {
+                        (Mode::Off, Mode::Off) => it.former_mode,
+                        (former, Mode::Off) => former,
+                        _ => Mode::Off,
+                    };
+                    it.mode = mode;
+                })?;
             }
             Change::Push(domain, on) => self.change_policy(router, domain, |it| it.push = on)?,
             Change::RefuseStrangers(domain, on) => {
