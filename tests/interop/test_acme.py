@@ -20,7 +20,7 @@ from sites import Ours, Site
 from waiting import CEILING, wait_until
 
 DOMAIN, CHAT, ROOMS, MORE_ROOMS = "example.test", "chat.example.test", "conference.example.test", "rooms.example.test"
-DIRECTORY = "https://ca.test/directory"
+DIRECTORY, STREAMS = "https://ca.test/directory", "http://etherx.jabber.org/streams"
 #: The status, the headers and the body for a path.
 Answer = Callable[[str], tuple[int, dict[str, str], bytes]]
 
@@ -73,7 +73,8 @@ class Pebble:
         self.asked, self.due = [], set()
         certificate, key = net.certificate("ca.test")
         settings |= {"listenAddress": ":14000", "managementListenAddress": ":15000", "httpPort": 80, "tlsPort": 443}
-        (config := net.directory / "pebble.json").write_text(json.dumps({"pebble": settings | {"certificate": str(certificate), "privateKey": str(key)}}))
+        settings |= {"certificate": str(certificate), "privateKey": str(key)}
+        (config := net.directory / "pebble.json").write_text(json.dumps({"pebble": settings}))
         self.host.environment |= {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"}
         net.publish("ca", [f"ca.test. A {self.host.address}"])
         net.stack.enter_context(self.host.running("pebble", "-strict", "-config", config, "-dnsserver", f"{HUB}:53", log=self.log))
@@ -130,7 +131,7 @@ class Cluster(Ours):
         def shake_hands() -> str:
             with connect(self.internet, host.address, port) as plain:
                 if port == 5222:
-                    plain.sendall(f"<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{name}' version='1.0'>".encode())
+                    plain.sendall(f"<stream:stream xmlns='jabber:client' xmlns:stream='{STREAMS}' to='{name}' version='1.0'>".encode())
                     plain.sendall(b"<starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'/>")
                     read = b""
                     while not (b"<proceed" in read and read.endswith(b">")):
@@ -193,7 +194,8 @@ def test_each_name_gets_and_renews_its_certificate_while_leaders_die(net: Intern
     assert "the CA cannot validate the name" in failed["failure"]["cause"] and ca.orders() == 3
     metrics = get(connect(net, "127.0.0.1", 9090, follower), "localhost", "/metrics").decode()
     assert f'xmpp_acme_failing{{name="{ROOMS}"}} 1' in metrics and f'xmpp_acme_certificate_expiry_seconds{{name="{CHAT}"}}' in metrics
-    found = json.loads(cluster.run("-o", "json", "doctor", "--trust", follower.directory / "domain-ca.crt", on=follower).stdout)["findings"]
+    doctor = cluster.run("-o", "json", "doctor", "--trust", follower.directory / "domain-ca.crt", on=follower)
+    found = json.loads(doctor.stdout)["findings"]
     about = [(it["code"], it["object"]) for it in found if it["code"].startswith(("acme", "chain", "untrusted", "different"))]
     assert about == [("acme_fails", f"name {ROOMS}")]
     cluster.kill(cluster.leader())
