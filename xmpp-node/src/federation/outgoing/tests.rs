@@ -90,6 +90,20 @@ async fn nothing_is_lost_if_the_link_is_cut() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_delay_names_no_server_and_is_not_added_for_a_room() {
+    let cluster = federated(SM).await;
+    cluster.network.world().stalls_at = Some(1);
+    cluster.send(0..1, "hello").await;
+    cluster.send_as("groupchat", 1..2, "hello").await;
+    cluster.drained().await;
+    assert_eq!(cluster.received(), [0, 0, 1]);
+    let world = cluster.network.world();
+    let text = |at: usize| String::from_utf8_lossy(world.messages[at].bytes()).into_owned();
+    assert!(text(1).contains("<delay xmlns='urn:xmpp:delay' stamp="));
+    assert!(!text(2).contains("<delay"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_server_that_stops_reading_is_replaced() {
     for features in [SM, ""] {
         let cluster = federated(features).await;

@@ -35,7 +35,7 @@ impl Link<'_> {
                 completed.insert(item.clone()).stanza = stanza;
             }
             let item = completed.as_ref().unwrap_or(item);
-            let delay = delay(item, clock, &route.local);
+            let delay = delay(item, clock);
             // A delay must not make a stanza too large.
             match self.write(item, &delay).or_else(|| self.write(item, "")) {
                 Some(bytes) => {
@@ -72,15 +72,23 @@ impl Link<'_> {
 }
 
 /// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child, and an earlier delay stays the only one.
-fn delay(item: &Item, clock: u64, local: &str) -> String {
+///
+/// A remote room passes the element on. So it has no `from`, which would reveal the server of an anonymous occupant, and a user's message
+/// to a room has none at all, because the occupants would take it for history.
+fn delay(item: &Item, clock: u64) -> String {
     let stanza = &item.stanza;
     let has_waited = clock.saturating_sub(item.stamp) >= LATE_MILLISECONDS;
-    if !has_waited || stanza.kind == Kind::Iq || stanza.has_child("delay", ns::DELAY) {
+    let is_for_room = || item.original && stanza.stanza_type().as_deref() == Some("groupchat");
+    if !has_waited
+        || stanza.kind == Kind::Iq
+        || is_for_room()
+        || stanza.has_child("delay", ns::DELAY)
+    {
         return String::new();
     }
     let stamp = i64::try_from(item.stamp).unwrap_or(i64::MAX);
     let stamp = jiff::Timestamp::from_millisecond(stamp).unwrap_or_default();
-    let delay = element("delay").ns(ns::DELAY).attr("from", local);
+    let delay = element("delay").ns(ns::DELAY);
     delay
         .attr("stamp", format_args!("{stamp:.3}"))
         .empty()

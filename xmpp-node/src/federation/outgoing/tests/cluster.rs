@@ -191,9 +191,13 @@ impl Cluster {
 
     /// The client sends messages with these ids.
     pub(super) async fn send(&self, ids: Range<usize>, body: &str) {
+        self.send_as("chat", ids, body).await;
+    }
+
+    pub(super) async fn send_as(&self, kind: &str, ids: Range<usize>, body: &str) {
         let message = |id| {
             format!(
-                "<message from='ann@{LOCAL}/r' to='bob@{REMOTE}' type='chat' id='{id}'><body>{body}</body></message>"
+                "<message from='ann@{LOCAL}/r' to='bob@{REMOTE}' type='{kind}' id='{id}'><body>{body}</body></message>"
             )
         };
         let text: String = ids.map(message).collect();
