@@ -61,6 +61,7 @@ impl Router {
         self.end_streams(false, index, stamp);
         erasure::restart(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         self.emit(Event::Restored, &mut Context::new(index, stamp, Vec::new()));
+        self.hold_routes(true);
         self.former.push((former, index));
         self.forget_unused_ids();
         if !self.former.is_empty() {

@@ -61,6 +61,9 @@ pub struct Route {
     pub careful_until: u64,
     /// The numbers of the last [trial pings](trial_ping_id) that were answered.
     pub trials: Vec<u64>,
+    /// Whether the queue comes from a backup, and asks for no link until it grows or any remote server connects. So a cluster that is
+    /// restored for a test sends nothing by itself.
+    pub is_held: bool,
     /// The first stanza of the queue, the number of failed links on which it was written, and how many of the last ones in a row
     /// were [unconfirmed](LinkFault::Unconfirmed).
     writes: (Position, u32, u32),
@@ -116,7 +119,7 @@ impl Session {
     /// The time from which a node should claim this route, in milliseconds since 1970; `None` if it needs no link or has one.
     #[must_use]
     pub fn wants_link(&self) -> Option<u64> {
-        let failure = self.route()?.failure.as_ref();
+        let failure = self.route().filter(|it| !it.is_held)?.failure.as_ref();
         (self.attached.is_none() && !self.queue.is_empty())
             .then(|| failure.map_or(0, |it| it.retry_at))
     }
@@ -175,6 +178,18 @@ impl Router {
     pub(super) fn before_removing(&mut self, bridge: &str, context: &mut Context) {
         if federation::was_enabled(self) && self.bridges.contains_key(bridge) {
             self.emit(Event::BridgeGone(bridge), context);
+        }
+    }
+
+    /// Holds or releases the queues of all routes. See [`Route::is_held`].
+    pub(super) fn hold_routes(&mut self, is_held: bool) {
+        let waiting = self.routes().filter(|it| !it.1.queue.is_empty());
+        let ids: Vec<SessionId> = waiting.map(|it| it.0).collect();
+        self.routes.history.has_held = is_held && !ids.is_empty();
+        for id in ids {
+            if let Some(route) = self.route_mut(id) {
+                route.is_held = is_held;
+            }
         }
     }
 

@@ -81,6 +81,11 @@ impl Router {
         if access == Access::Full && count > 0 && !self.is_route(id) {
             self.open_for_receiver(local, remote, context);
         }
+        if self.routes.history.has_held && access != Access::Closed {
+            // DNS leads to this cluster, so it is the one that serves the domain.
+            self.hold_routes(false);
+            context.events.push(ApplyEvent::RouteWaits);
+        }
         let is_open = access != Access::Closed && self.hear(id, (at, count), context);
         context.from_shared = false;
         self.ledger.accepted += u64::from(count);

@@ -88,7 +88,10 @@ impl Router {
         }
         let event = match session.attached {
             Some(_) => Some(ApplyEvent::Session(id)),
-            None => queue.is_empty().then_some(ApplyEvent::RouteWaits),
+            None => session
+                .wants_link()
+                .is_none()
+                .then_some(ApplyEvent::RouteWaits),
         };
         let event = event.filter(|it| context.events.last() != Some(it));
         context.events.extend(event);
@@ -96,6 +99,9 @@ impl Router {
         context.traffic.queued_bytes += cost;
         self.queued_bytes += cost - self.copies.add(&item);
         self.change_route_queue(id, |queue| queue.push(item));
+        if let Some(route) = self.route_mut(id) {
+            route.is_held = false;
+        }
         Ok(())
     }
 

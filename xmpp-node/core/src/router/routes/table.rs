@@ -49,6 +49,8 @@ pub(in crate::router) struct Routes {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::router) struct History {
     pub(super) totals: RouteTotals,
+    /// Whether a route may be [held](Route::is_held).
+    pub(super) has_held: bool,
     /// The routes that each party has opened in this hour since 1970.
     hour: u64,
     opened: Tally,
@@ -82,11 +84,12 @@ impl Routes {
     pub(in crate::router) fn digest(&self, digest: &mut Digest) {
         let History {
             totals,
+            has_held,
             hour,
             opened,
         } = &self.history;
         if *totals != RouteTotals::default() || *hour > 0 {
-            digest.add(&(totals, hour, opened.checksum()));
+            digest.add(&(totals, has_held, hour, opened.checksum()));
         }
     }
 

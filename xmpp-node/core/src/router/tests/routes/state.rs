@@ -45,9 +45,30 @@ fn a_restored_or_recovered_cluster_sends_what_waited() {
         assert_eq!(receivers(&router), 0);
         place.harness.continue_with(router, 1000);
         assert!(!route(&place).1.is_connected);
+        place.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
         assert_eq!(place.harness.take_routed(DOMAIN, REMOTE).len(), 1);
         assert_eq!(queued(&place, REMOTE), NONE);
     }
+}
+
+#[test]
+fn a_restored_cluster_dials_no_server_by_itself() {
+    let mut place = busy();
+    write(&mut place, "eve@other.test", "3");
+    let mut router = place.harness.router.clone();
+    router.restore("new", 1000, 7);
+    place.harness.continue_with(router, 1000);
+    let wanted = |router: &Router| router.routes().filter_map(|it| it.1.wants_link()).count();
+    assert_eq!(wanted(&place.harness.router), 0);
+
+    let stream = place.harness.propose(1, &rooms::client("ann", 50, "r"));
+    place.harness.take_events();
+    let message = chat(&full("ann"), BOB, "4");
+    place.harness.send(1, 50, stream, &[&message]);
+    assert!(place.harness.events.contains(&ApplyEvent::RouteWaits));
+    assert_eq!(wanted(&place.harness.router), 1);
+    place.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
+    assert_eq!(wanted(&place.harness.router), 2);
 }
 
 #[test]
