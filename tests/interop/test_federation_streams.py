@@ -8,7 +8,7 @@ import socket
 import ssl
 import time
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -212,3 +212,22 @@ async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harne
         # A burst of 400 is free, and so is the last read.
         assert time.monotonic() - began > 1
         assert [(await ann.next()).get("id") for _ in range(1000)] == [str(number) for number in range(1000)]
+
+
+async def test_connections_count_for_the_address_that_a_proxy_names_and_not_among_clients(harness: Harness) -> None:
+    async with site(harness, 'streams_per_address = 2\ntrusted_proxies = ["127.0.9.1"]\n[limits]\nconnections_per_address = 1') as ours:
+        ours.enable()
+        pair = ours.issue()
+        streams = [await ours.authenticated(pair) for _ in range(2)]
+        assert streams[0].writer.get_extra_info("ssl_object").selected_alpn_protocol() == "xmpp-server"
+        await ours.ann()
+
+        for source, is_admitted in ("127.0.0.1", False), ("192.0.2.7", True):
+            reader, writer = await asyncio.open_connection("127.0.0.1", ours.port, local_addr=("127.0.9.1", 0))
+            writer.write(f"PROXY TCP4 {source} 127.0.0.1 1 {ours.port}\r\n{header()}".encode())
+            answer = b""
+            with suppress(ConnectionResetError):
+                answer = await asyncio.wait_for(reader.read(1000), CEILING)
+            assert (b"<starttls" in answer) == is_admitted
+            writer.close()
+        assert "federation.streams_per_address" in ours.refusals()["limit"]
