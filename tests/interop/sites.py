@@ -154,7 +154,7 @@ class Prosody(Peer):
         need("prosody")
         tls = {domain: f'ssl = {{ certificate = "{pair[0]}"; key = "{pair[1]}" }}' for domain, pair in self.pairs.items()}
         own, config = tls[self.domain], self.directory / "prosody.cfg.lua"
-        hosts = "".join(f'VirtualHost "{domain}"\n{line}\n' for domain, line in tls.items())
+        hosts = "".join(f'VirtualHost "{domain}"\n{line}\ns2s_direct_tls_{line}\n' for domain, line in tls.items())
         config.write_text(f"""
 run_as_root = true
 data_path = "{self.directory}"
@@ -171,6 +171,7 @@ s2s_direct_tls_{own}
 s2s_secure_auth = true
 bounce_blocked_messages = true
 authentication = "internal_plain"
+storage_archive_item_limit = 100000
 storage = {{ archive = "memory"; muc_log = "memory" }}
 modules_enabled = {{ "blocklist"; "carbons"; "dialback"; "disco"; "mam"; "pep"; "ping"; "roster"; "saslauth"; "smacks"; "tls"; "vcard4";
     "vcard_legacy"; "version" }}

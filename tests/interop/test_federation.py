@@ -92,7 +92,7 @@ async def test_certificates_without_the_client_usage_work_on_both_sides(world: W
 async def test_dialback_admits_only_a_domain_of_the_certificate(world: World) -> None:
     (ann,) = await world.namesakes("ours")
     remote = await Remote.greet(ann.site, "dialback.test")
-    for domain, is_valid in ("prosody.test", False), ("dialback.test", True):
+    for domain, is_valid in ("dialback.test", True), ("prosody.test", False):
         remote.send(f"<db:result from='{domain}' to='ours.test'>key</db:result>")
         answer = await remote.next()
         assert (answer.get("to"), answer.get("type") == "valid") == (domain, is_valid), shown(answer)

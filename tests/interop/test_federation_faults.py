@@ -2,19 +2,23 @@
 
 import asyncio
 import signal
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack, asynccontextmanager
 
 import pytest
 
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
 from person import PATIENCE, Person, new_name, shown
-from sites import S2S
+from sites import S2S, Ours
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
 
 MESSAGES = 2000
+#: Messages per second in each flow.
+RATE = 500
+#: Opens a link before the numbered messages.
+FIRST = "first"
 REMOTES = ["prosody", "ejabberd", "twin"]
 
 
@@ -36,18 +40,16 @@ class Flow:
 
     def __init__(self, sender: Person, recipient: Person, count: int) -> None:
         self.sender, self.recipient, self.count = sender, recipient, count
-        self.arrived, self.duplicates, self.is_running = {}, 0, asyncio.Event()
+        self.arrived, self.duplicates = {}, 0
 
     def __str__(self) -> str:
         return f"{self.sender.domain} to {self.recipient.domain}: {len(self.arrived)} of {self.count}, {self.duplicates} duplicates"
 
-    async def send(self, seconds: float) -> None:
-        """Returns when the sender's server has acknowledged all."""
-        for number in range(self.count):
+    async def send(self, numbers: Iterable[int]) -> None:
+        for number in numbers:
             self.sender.write(self.recipient.jid, number)
             if number % 10 == 9:
-                await asyncio.sleep(10 * seconds / self.count)
-        await self.sender.ping(self.sender.domain)
+                await asyncio.sleep(10 / RATE)
 
     async def receive(self, within: float) -> None:
         while self.count - 1 not in self.arrived:
@@ -55,13 +57,14 @@ class Flow:
                 message = await self.recipient.expect(f".[@from='{self.sender.jid}']", "message", within)
             except AssertionError:
                 raise AssertionError(f"{self}; the sender has:\n{shown(*await self.errors())}") from None
-            number = int(message.findtext("{*}body"))
+            if (body := message.findtext("{*}body")) == FIRST:
+                continue
+            number = int(body)
             self.duplicates += number in self.arrived
             self.arrived[number] = None
-            if len(self.arrived) > self.count // 8:
-                self.is_running.set()
 
     async def errors(self) -> list:
+        """Returns when the sender's server has acknowledged all messages."""
         await self.sender.ping(self.sender.domain)
         return [stanza for stanza in self.sender.inbox if stanza.get("type") == "error"][:3]
 
@@ -78,25 +81,40 @@ async def flows_of(world: World, count: int, at: Host | None = None, inward: boo
 
     async def flow(pair: tuple) -> Flow:
         name = new_name()
-        return Flow(*[await Person.new(site, name, at=at if site is ours else None) for site in pair], count)
+        sender, recipient = [await Person.new(site, name, at=at if site is ours else None) for site in pair]
+        await sender.tell(recipient, FIRST)
+        return Flow(sender, recipient, count)
 
     return await asyncio.gather(*map(flow, pairs))
 
 
-async def carry(flows: list[Flow], seconds: float, fault: Callable[[], AbstractAsyncContextManager], within: float = PATIENCE) -> None:
-    """Sends for so long. The fault begins while messages are under way, and is left when all have arrived."""
+async def carry(flows: list[Flow], fault: AbstractAsyncContextManager, lasts: float | None = None, within: float = PATIENCE) -> None:
+    """Sends a third of the messages before a fault, a third while it begins, and the rest during it.
+
+    The fault lasts so many seconds, or else until all messages have arrived.
+    """
+    third = flows[0].count // 3
     async with asyncio.TaskGroup() as tasks:
-        running = [tasks.create_task(work) for flow in flows for work in (flow.send(seconds), flow.receive(within))]
-        for flow in flows:
-            await flow.is_running.wait()
-        async with fault():
-            await asyncio.wait(running)
+        receiving = [tasks.create_task(flow.receive(within)) for flow in flows]
+        await asyncio.gather(*(flow.send(range(third)) for flow in flows))
+        sending = asyncio.gather(*(flow.send(range(third, 2 * third)) for flow in flows))
+        async with fault:
+            ended = tasks.create_task(asyncio.wait(receiving, timeout=lasts))
+            await sending
+            await asyncio.gather(*(flow.send(range(2 * third, flow.count)) for flow in flows))
+            await ended
     for flow in flows:
         await flow.check()
 
 
 @asynccontextmanager
-async def in_thread(fault: object) -> AsyncIterator[None]:
+async def killed(ours: Ours, victim: Host) -> AsyncIterator[None]:
+    ours.kill(victim)
+    yield
+
+
+@asynccontextmanager
+async def in_thread(fault: AbstractContextManager) -> AsyncIterator[None]:
     """Enters and leaves a context that blocks, while the clients keep running."""
     with ExitStack() as stack:
         await asyncio.to_thread(stack.enter_context, fault)
@@ -110,15 +128,7 @@ async def in_thread(fault: object) -> AsyncIterator[None]:
 )
 async def test_nothing_is_lost_when_the_links_are_cut(world: World, seconds: int, reset: bool) -> None:
     flows = await flows_of(world, MESSAGES)
-
-    @asynccontextmanager
-    async def cut() -> AsyncIterator[None]:
-        async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset)):
-            await asyncio.sleep(seconds)
-        yield
-
-    # After minutes, TCP may take two more for its next retransmission.
-    await carry(flows, seconds + 3, cut, within=2 * seconds + PATIENCE)
+    await carry(flows, in_thread(world.internet.cut(world.ours.hosts, S2S, reset)), seconds, within=seconds + 2 * PATIENCE)
     if (seconds, reset) == (3, False):
         assert [flow.duplicates for flow in flows] == [0] * len(flows), "the connections have survived"
 
@@ -138,13 +148,7 @@ async def test_nothing_is_lost_when_each_node_is_killed_in_turn(world: World, co
     (ours,) = await world.sites("ours")
     for number, victim in enumerate(ours.hosts):
         survivor = ours.hosts[number - 1]
-
-        @asynccontextmanager
-        async def killed() -> AsyncIterator[None]:
-            ours.kill(victim)
-            yield
-
-        await carry(await flows_of(world, count, survivor), count / 400, killed)
+        await carry(await flows_of(world, count, survivor), killed(ours, victim))
         await reaches_us(world, survivor)
         await asyncio.to_thread(ours.whole)
 
@@ -158,16 +162,16 @@ async def test_nothing_is_lost_when_each_node_is_silent_in_turn(world: World, co
     (ours,) = await world.sites("ours")
     for number, victim in enumerate(ours.hosts):
         flows = await flows_of(world, count, ours.hosts[number - 1], inward)
-        await carry(flows, 1 + count / 400, lambda: in_thread(world.internet.cut([victim])), within=4 * PATIENCE if inward else PATIENCE)
+        await carry(flows, in_thread(world.internet.cut([victim])), within=4 * PATIENCE if inward else PATIENCE)
         await asyncio.to_thread(ours.whole)
 
 
 async def test_what_waits_for_a_link_survives_the_death_of_all_nodes(world: World) -> None:
     flows = await flows_of(world, 20, inward=False)
-    for flow in flows:
-        await flow.sender.tell(flow.recipient, "reached")
     async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset=True)):
-        await asyncio.gather(*(flow.send(0) for flow in flows))
+        for flow in flows:
+            await flow.send(range(20))
+            assert not await flow.errors()
         for host in world.ours.hosts:
             world.ours.kill(host)
     await asyncio.to_thread(world.ours.whole)
