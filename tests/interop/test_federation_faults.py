@@ -46,8 +46,10 @@ class Flow:
         return f"{self.sender.domain} to {self.recipient.domain}: {len(self.arrived)} of {self.count}, {self.duplicates} duplicates"
 
     async def send(self, numbers: Iterable[int]) -> None:
+        # ejabberd's archive in Mnesia takes quadratic time.
+        hint = "<no-store xmlns='urn:xmpp:hints'/>" if self.recipient.site.domain == "ejabberd.test" else ""
         for number in numbers:
-            self.sender.write(self.recipient.jid, number)
+            self.sender.write(self.recipient.jid, number, more=hint)
             if number % 10 == 9:
                 await asyncio.sleep(10 / RATE)
 

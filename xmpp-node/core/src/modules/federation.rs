@@ -112,10 +112,11 @@ impl Module for Federation {
             new.change(cx, change)?;
         }
         new.check_size()?;
-        let before = generation(cx);
+        let (before, had_full_access) = (generation(cx), cx.routes_with(Access::Full));
         replace(cx, new);
         if generation(cx) != before {
             cx.apply_federation_policy();
+            cx.end_restricted_routes(&had_full_access);
         }
         Ok(())
     }

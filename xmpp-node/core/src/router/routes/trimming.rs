@@ -133,6 +133,24 @@ impl Router {
 }
 
 impl Effects<'_> {
+    /// The routes whose pairs have this access.
+    pub(crate) fn routes_with(&self, access: Access) -> BTreeSet<SessionId> {
+        let routes = self.routes().filter(|(_, session, route)| {
+            federation::access(self, &route.local, session.name.as_str()) == access
+        });
+        routes.map(|(id, ..)| id).collect()
+    }
+
+    /// Ends those of these routes that may now carry only push, and have none queued. A route would admit the streams of its server,
+    /// whose messages would be discarded without an error.
+    pub(crate) fn end_restricted_routes(&mut self, routes: &BTreeSet<SessionId>) {
+        for &id in self.routes_with(Access::Push).intersection(routes) {
+            if self.session(id).is_some_and(|it| it.queue.is_empty()) {
+                self.router.end_route(id, self.context);
+            }
+        }
+    }
+
     /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and nodes.
     pub(crate) fn apply_federation_policy(&mut self) {
         let (router, context) = (&mut *self.router, &mut *self.context);

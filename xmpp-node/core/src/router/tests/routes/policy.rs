@@ -108,6 +108,22 @@ fn push_only_passes_requests_to_domains_and_their_answers() {
 }
 
 #[test]
+fn a_change_to_push_only_shuts_out_a_former_partner_but_no_app_server() {
+    let mut place = open();
+    let admitted = |place: &Place| place.harness.router.admits_remote(DOMAIN, REMOTE);
+    write(&mut place, BOB, "1");
+    place.harness.take_routed(DOMAIN, REMOTE);
+    place.harness.change_federation(vec![mode(Mode::Push)]);
+    assert_eq!(admitted(&place), Err(Inadmissible::Closed));
+
+    place.ask("ann", "get", REMOTE, PING);
+    place.harness.take_routed(DOMAIN, REMOTE);
+    let unrelated = Change::Block("other.test".to_owned(), true);
+    place.harness.change_federation(vec![unrelated]);
+    assert_eq!(admitted(&place), Ok(()));
+}
+
+#[test]
 fn guests_do_not_federate() {
     let mut place = open();
     let bind = Command::BindTemporary {
