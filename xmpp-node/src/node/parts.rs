@@ -258,7 +258,7 @@ pub(crate) fn server_bounds(federation: &Federation, others: usize) -> Bounds {
     if connections < federation.streams as usize {
         warn!(
             connections,
-            "the open file limit is too low for federation.streams"
+            "the open file limit is too low for federation.streams: raise it, or lower limits.connections"
         );
     }
     Bounds {
