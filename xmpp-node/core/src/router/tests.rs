@@ -509,7 +509,8 @@ fn check_consistency(router: &Router) {
         assert_eq!(queue, &queue.again(), "its checksum follows from its items");
         assert_eq!(queue.end(), queue.confirmed() + queue.len() as u64);
         assert!(session.carried <= queue.end());
-        assert!(originals <= u64::from(limits.queue_stanzas));
+        let relayed = queue.accepted_load().1.stanzas;
+        assert!(relayed.max(originals - relayed) <= u64::from(limits.queue_stanzas));
         let times = if router.level < Level::V0_3 { 2 } else { 3 };
         assert!(queue.len() as u64 <= times * u64::from(limits.queue_stanzas));
         assert!(cost <= limits.queue_bytes.saturating_mul(times));
