@@ -9,7 +9,7 @@ spec:
   replicas: 3
   chat: {}
   expose:
-    type: LoadBalancer
+    type: loadBalancer
   tls:
     issuerRef:
       name: letsencrypt
