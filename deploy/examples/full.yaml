@@ -244,7 +244,7 @@ spec:
     allow: [partner.test]
     push: true
     rejectStrangers: true
-    roomServices: [conference.example.test]
+    roomServices: [rooms.calls.example.test]
     blocked: [spam.partner.test]
     abuseAddress: mailto:abuse@example.test
     allowedNetworks: [10.20.0.0/16]

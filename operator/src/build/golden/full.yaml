@@ -608,6 +608,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -683,6 +691,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -729,6 +745,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -775,6 +799,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -821,6 +853,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -867,6 +907,14 @@ spec:
     port: 5443
     protocol: TCP
     targetPort: 5443
+  - name: xmpp-server
+    port: 5269
+    protocol: TCP
+    targetPort: 5269
+  - name: xmpps-server
+    port: 5270
+    protocol: TCP
+    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -914,6 +962,26 @@ spec:
       protocol: TCP
     - port: 8053
       protocol: UDP
+  - ports:
+    - port: 5269
+      protocol: TCP
+    - port: 5270
+      protocol: TCP
+  - ports:
+    - protocol: TCP
+    to:
+    - ipBlock:
+        cidr: 0.0.0.0/0
+        except:
+        - 10.0.0.0/8
+        - 100.64.0.0/10
+        - 169.254.0.0/16
+        - 172.16.0.0/12
+        - 192.168.0.0/16
+    - ipBlock:
+        cidr: 2000::/3
+    - ipBlock:
+        cidr: 10.20.0.0/16
   ingress:
   - ports:
     - port: 5223
@@ -923,6 +991,10 @@ spec:
     - port: 5221
       protocol: TCP
     - port: 5443
+      protocol: TCP
+    - port: 5269
+      protocol: TCP
+    - port: 5270
       protocol: TCP
   - ports:
     - port: 9090
