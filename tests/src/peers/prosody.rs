@@ -96,7 +96,8 @@ muc_room_cache_size = 10000
     Ok(command)
 }
 
-/// Writes a module that replaces DNS with the address of the other server, and returns the settings for federation.
+/// Writes a module that replaces DNS with the address of the other server, and returns the settings for federation. They end
+/// with a host for the name that clients indicate in TLS.
 fn federation(dir: &Path, link: &Link<'_>) -> Result<String> {
     let Link {
         port,
@@ -113,7 +114,7 @@ end"#
     );
     fs::write(dir.join("mod_fixed_address.lua"), module)?;
     Ok(format!(
-        "plugin_paths = {{ {dir:?} }}\ns2s_ports = {{ {port} }}\ns2s_secure_auth = true"
+        "plugin_paths = {{ {dir:?} }}\ns2s_ports = {{ {port} }}\ns2s_secure_auth = true\nVirtualHost \"{DOMAIN}\""
     ))
 }
 
