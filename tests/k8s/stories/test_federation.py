@@ -1,5 +1,6 @@
 """Two clusters in one namespace federate through the Services and the CAs that the operator makes."""
 
+import xml.etree.ElementTree as ET
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
@@ -12,13 +13,20 @@ PASSWORD = "correct horse battery"
 
 @contextmanager
 def juliet_of(cluster: Cluster) -> Iterator[Client]:
-    cluster.xmpp("user", "add", "juliet", given=PASSWORD)
     trusted = cluster.bed.read("configmap", f"{cluster.name}-trust", namespace=cluster.namespace)["data"]["ca.crt"]
     with cluster.bed.port(cluster.namespace, f"pod/{cluster.name}-0", 5221) as port:
         with closing(Client(port, f"{cluster.name}.test", trusted)) as client:
             client.scram("juliet", PASSWORD)
             client.jid = client.bind()
             yield client
+
+
+def next_message(client: Client) -> ET.Element:
+    """Answers the pings by which a member confirms deliveries."""
+    while not (arrived := client.next()).tag.endswith("}message"):
+        if arrived.get("type") == "get":
+            client.send(f"<iq type='result' id='{arrived.get('id')}' to='{arrived.get('from', client.domain)}'/>")
+    return arrived
 
 
 def ports(cluster: Cluster) -> set[str]:
@@ -44,21 +52,23 @@ def test_two_clusters_federate_until_the_field_is_removed(bed: Bed, served: str)
         eventually(lambda it=cluster: it.condition("FederationReady")["status"] == "True", f"{cluster.name} federates", CHANGE)
     assert east.status()["federation"]["names"] == ["conference.east.test", "east.test"]
     assert f"_xmpp-server._tcp.east.test. 60 IN CNAME _xmpp-server._tcp.east.{served}.svc.cluster.local." in east.status()["dns"]["zone"]
-    # A lookup before DNS has the Services would be cached, and would return the first message as an error.
-    for cluster in (east, west):
-        cluster.becomes_published()
+    for cluster, remote in ((east, "west.test"), (west, "east.test")):
+        cluster.xmpp("user", "add", "juliet", given=PASSWORD)
+        # The command fails until DNS has the other Service.
+        eventually(lambda it=cluster, to=remote: it.xmpp("federation", "test", to), f"{cluster.name} reaches {remote}", CHANGE)
 
     with juliet_of(east) as one, juliet_of(west) as two:
         for sender, recipient in ((one, two), (two, one)):
             sender.send(f"<message type='chat' to='{recipient.jid}'><body>from {sender.domain}</body></message>")
-            arrived = recipient.next()
+            arrived = next_message(recipient)
             assert (arrived.get("from"), arrived.findtext("{jabber:client}body")) == (sender.jid, f"from {sender.domain}")
-        assert [(it["local"], it["remote"]) for it in east.xmpp("federation", "links")["links"]] == [("east.test", "west.test")]
+    assert [(it["local"], it["remote"]) for it in east.xmpp("federation", "links")["links"]] == [("east.test", "west.test")]
 
-        pods = east.uids()
-        assert {"xmpp-server", "xmpps-server"} <= ports(east)
-        east.change(federation=None)
-        eventually(lambda: "federation" not in east.xmpp("status") and "xmpp-server" not in ports(east), "federation ends", CHANGE)
-        one.send(f"<message type='chat' to='{two.jid}'><body>too late</body></message>")
-        assert one.next().get("type") == "error"
-        assert east.uids() == pods
+    pods = east.uids()
+    assert {"xmpp-server", "xmpps-server"} <= ports(east)
+    east.change(federation=None)
+    eventually(lambda: "federation" not in east.xmpp("status") and "xmpp-server" not in ports(east), "federation ends", CHANGE)
+    with juliet_of(east) as one:
+        one.send("<message type='chat' to='juliet@west.test'><body>too late</body></message>")
+        assert next_message(one).get("type") == "error"
+    assert east.uids() == pods
