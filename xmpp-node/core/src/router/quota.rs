@@ -335,12 +335,21 @@ impl Router {
     }
 
     /// The server's own stanzas in a queue.
-    fn own_load(&self, Session { queue, .. }: &Session) -> Load {
+    fn own_load(&self, session: &Session) -> Load {
         if self.level.is_legacy() {
-            return queue.load();
+            return session.queue.load();
         }
-        queue.load().without(queue.accepted_load().0)
+        own_load(session)
     }
+}
+
+/// The server's own stanzas in a queue. A route has a copy of a room's stanza for each occupant, so only the bytes of those count.
+pub(super) fn own_load(Session { queue, route, .. }: &Session) -> Load {
+    let mut load = queue.load().without(queue.accepted_load().0);
+    if route.is_some() {
+        load.stanzas = load.stanzas.saturating_sub(queue.broadcast_load().stanzas);
+    }
+    load
 }
 
 /// Whether the queue of a session has space for an item.
@@ -352,7 +361,7 @@ pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item
     let (load, halves) = match (item.original, item.relayed) {
         (true, true) => (relayed, 2),
         (true, false) => (accepted.without(relayed), 2),
-        (false, _) => (session.queue.load().without(accepted), 4),
+        (false, _) => (own_load(session), 4),
     };
     fits_halves(session, limits, load, item.cost(), halves)
 }

@@ -6,13 +6,14 @@
 //! # Bounds
 //! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside the space of users. The routes to one
 //! registered domain may hold as much as is still free of three quarters of it, and the last quarter is for domains with short queues.
+//! Rooms may fill four fifths of that space. The rest is for direct messages, and for telling occupants that they have left.
 
 use super::domain_of;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::federation::{self, Access, Denial, registered_domain};
-use crate::router::quota::{fits, fits_halves};
+use crate::router::quota::{fits, fits_halves, own_load};
 use crate::router::{ApplyEvent, Budget, Context, Effects, Item, Position, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -78,8 +79,7 @@ impl Router {
         let Some((id, session)) = id.and_then(|id| Some((id, self.sessions.get(&id)?))) else {
             return Err(item);
         };
-        let (queue, cost) = (&session.queue, item.cost());
-        let own = queue.load().without(queue.accepted_load().0);
+        let (own, cost) = (own_load(session), item.cost());
         // One user with many contacts there must not take the space of replies and rooms.
         let is_displaced =
             !item.original && !fits_halves(session, &self.limits, own, cost, 2) && is_status(&item);
@@ -108,14 +108,28 @@ impl Router {
     /// Whether so many more bytes may wait for the remote domain of a route.
     pub(in crate::router) fn has_space_in_routes(&self, id: SessionId, cost: u64) -> bool {
         let Budget { used, limit } = self.route_budget();
-        let name = self.sessions.get(&id).map_or("", |it| it.name.as_str());
-        let held = self.routes.bytes_of(registered_domain(name));
+        let held = self.held_for(id);
         let space = match held < SHORT_QUEUES {
             true => limit,
             false => limit / 4 * 3,
         };
         used + cost + held <= space
             && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)
+    }
+
+    /// Whether the route of a room service has so much space that another occupant displaces none of those that it has.
+    pub(crate) fn has_space_for_occupant(&self, service: &str, remote: &str) -> bool {
+        let id = SessionId::of_route(service, remote);
+        self.sessions.get(&id).is_none_or(|it| {
+            fits_halves(it, &self.limits, own_load(it), 0, 2)
+                && self.has_space_in_routes(id, self.held_for(id))
+        })
+    }
+
+    /// The bytes that wait for the registered domain of a route.
+    fn held_for(&self, id: SessionId) -> u64 {
+        let name = self.sessions.get(&id).map_or("", |it| it.name.as_str());
+        self.routes.bytes_of(registered_domain(name))
     }
 }
 
@@ -139,7 +153,7 @@ impl Effects<'_> {
         let mut item = Item::for_all(stanza.clone(), position, self.now());
         item.recipient = Some(Box::new(to.clone()));
         let fits = self.has_space_for_broadcast(id, stanza, position)
-            && self.has_space_in_routes(id, item.cost())
+            && self.has_space_in_routes(id, item.cost() + self.held_for(id) / 2)
             && self.router.enqueue_routed(id, item, self.context).is_ok();
         self.router.ledger.replies += u64::from(fits);
         fits

@@ -305,11 +305,11 @@ fn occupants_leave_when_their_route_gives_up_or_the_policy_closes() {
 #[test]
 fn a_stalled_server_slows_nobody_and_loses_its_occupants() {
     let mut place = Place::open(Limits {
-        queue_stanzas: 20,
+        queue_bytes: 6000,
         ..Limits::default()
     });
     assert!(place.admits(EVE) && place.admits(ZOE));
-    for number in 0..40 {
+    for number in 0..60 {
         place.chat("ann", &format!("m{number}"));
         assert!(place.harness.router.backlog(ROOM, id(session("ann"))) < f64::EPSILON);
         assert_eq!(
@@ -321,6 +321,47 @@ fn a_stalled_server_slows_nobody_and_loses_its_occupants() {
     assert_eq!(place.nicks(), ["ann", "zoe"]);
     let last = place.routed(REMOTE).pop().expect("a stanza");
     assert!(last.contains("-eve") && last.ends_with("110 333"), "{last}");
+}
+
+#[test]
+fn a_wave_of_joins_from_one_server_is_refused_before_it_displaces_occupants() {
+    let mut place = Place::open(Limits {
+        queue_stanzas: 50,
+        queue_bytes: 64 << 10,
+        ..Limits::default()
+    });
+    for number in 0..30 {
+        place.arrive(&format!("u{number}@{REMOTE}/r"));
+        place.forget();
+    }
+    let admitted = place.nicks().len() - 1;
+    assert!((9..30).contains(&admitted), "{admitted}");
+    let sent = place.harness.routed(ROOMS, REMOTE);
+    let refused = sent.iter().filter(|it| it.contains("Try again later"));
+    assert_eq!(refused.count(), 30 - admitted);
+    assert!(!place.routed(REMOTE).iter().any(|it| it.ends_with(" 333")));
+    assert!(place.admits("u29@remote.test/r"));
+}
+
+#[test]
+fn room_traffic_leaves_space_for_last_presences_and_direct_messages() {
+    let mut place = Place::open(Limits {
+        state_bytes: 4 << 20,
+        ..Limits::default()
+    });
+    for number in 0..8 {
+        assert!(place.admits(&format!("u{number}@{REMOTE}/r")));
+    }
+    for _ in 0..100 {
+        place.chat("ann", &"x".repeat(300));
+        place.forget();
+    }
+    assert_eq!(place.nicks(), ["ann"]);
+    let direct = format!("to='{EVE}' type='chat'><body>{}</body>", "y".repeat(2000));
+    place.say("ann", "message", &direct);
+    assert_eq!(place.harness.routed(DOMAIN, REMOTE).len(), 1);
+    let sent = place.routed(REMOTE);
+    assert_eq!(sent.iter().filter(|it| it.ends_with("110 333")).count(), 8);
 }
 
 #[test]
