@@ -150,6 +150,11 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
     assert "there is no report" in xmpp(node, f"federation dismiss {number}", code=1)
 
 
+def test_jitsi_does_not_take_over_a_domain_that_federates(node: Node) -> None:
+    xmpp(node, "federation enable")
+    assert f"xmpp federation disable {DOMAIN}" in xmpp(node, f"jitsi setup --domain {DOMAIN}", code=1)
+
+
 def test_a_pod_refuses_settings_but_blocks_domains(node: Node) -> None:
     node.environment = {**node.environment, "XMPP_MANAGED_BY": "XmppCluster chat/xmpp"}
     for line in "enable", "set --no-ca", "disable":
