@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from diagnosis import run
 from harness import DOMAIN, TOLERANT, Authority, Cluster, Harness, Node, Stream, eventually, wait_until
 from release_0_3 import released_programs
 from test_domain_commands import xmpp
@@ -153,6 +154,13 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
 def test_jitsi_does_not_take_over_a_domain_that_federates(node: Node) -> None:
     xmpp(node, "federation enable")
     assert f"xmpp federation disable {DOMAIN}" in xmpp(node, f"jitsi setup --domain {DOMAIN}", code=1)
+
+
+def test_the_doctor_accepts_a_domain_certificate_from_another_ca(node: Node, tmp_path: Path) -> None:
+    certificate, key = Authority(tmp_path, "public").issue("domain", f"DNS:{DOMAIN}")
+    xmpp(node, f"domain set {DOMAIN} --certificate-file {certificate} --key-file {key}")
+    report = run(node.binaries, "--socket", node.socket, "doctor", "--dns", node.cluster.dns)
+    assert "different_authorities" not in report.codes(), report.findings
 
 
 def test_a_pod_refuses_settings_but_blocks_domains(node: Node) -> None:

@@ -1,7 +1,8 @@
 //! Checks whether the certificates of all nodes come from one authority. Otherwise peers that change nodes must trust
 //! several CAs.
 //!
-//! Only the end of each chain counts, since an authority may use several intermediates.
+//! Only the end of each chain counts, since an authority may use several intermediates. Bridges and clients are compared separately:
+//! only clients get the certificate of a domain, which may be from a public CA.
 
 use super::certificates::{shown, walk};
 use crate::code::Code;
@@ -9,8 +10,13 @@ use crate::facts::{Certificate, Facts, Port, Service};
 use crate::finding::{Finding, Severity};
 
 pub(super) fn findings(facts: &Facts) -> Option<Finding> {
+    let of_clients = [Service::Client, Service::ClientDirect, Service::Browser];
+    among(facts, &[Service::Component]).or_else(|| among(facts, &of_clients))
+}
+
+fn among(facts: &Facts, services: &[Service]) -> Option<Finding> {
     let leaves = shown(facts)
-        .filter(|(port, ..)| port.service != Service::Peer)
+        .filter(|(port, ..)| services.contains(&port.service))
         .filter(|(_, _, trust)| !matches!(trust, Some(Ok(()))))
         .filter_map(|(port, chain, _)| Some((port, chain.first()?, walk(chain).last()?)))
         .filter(|(_, leaf, _)| !leaf.is_self_issued());
