@@ -153,7 +153,9 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
 
 def test_jitsi_does_not_take_over_a_domain_that_federates(node: Node) -> None:
     xmpp(node, "federation enable")
-    assert f"xmpp federation disable {DOMAIN}" in xmpp(node, f"jitsi setup --domain {DOMAIN}", code=1)
+    accounts = [{"program": it, "password": f"the password of {it}"} for it in ("jicofo", "jvb")]
+    status, error = node.exchange("set_jitsi", {"domain": DOMAIN, "accounts": accounts})
+    assert status == 409 and f"xmpp federation disable {DOMAIN}" in error["fix"], error
 
 
 def test_the_doctor_accepts_a_domain_certificate_from_another_ca(node: Node, tmp_path: Path) -> None:

@@ -5,11 +5,11 @@
 
 mod directory;
 mod features;
+mod federating;
 mod overview;
 mod settings;
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::federation;
 use xmpp_core::modules::jitsi::{self, Site};
 use xmpp_core::modules::jitsi_rules::{self, Rules};
 use xmpp_core::router::{ConfigureError, Level, Router};
@@ -56,21 +56,6 @@ impl Names {
                 .collect(),
         }
     }
-}
-
-/// Jitsi's domains and room services must not be open to other servers.
-fn reject_federating(router: &Router, names: &Names) -> Result<(), AdminError> {
-    let federates = |name: &&String| federation::policy(router, name).is_some();
-    let is_open = |name: &&String| federation::settings(router).services.contains(*name);
-    let domain = names.users.iter().find(federates).map(|it| (it, "disable"));
-    let service = names.rooms.iter().find(is_open);
-    let Some((name, command)) = domain.or(service.map(|it| (it, "set --close-rooms"))) else {
-        return Ok(());
-    };
-    let text = format!("domain: {name} federates, which Jitsi Meet does not support");
-    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-        "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation {command} {name}`"
-    )))
 }
 
 impl Node {
@@ -168,7 +153,7 @@ impl Node {
         }) {
             return Err(taken("domain", &name));
         }
-        reject_federating(&router, &names)?;
+        federating::reject(&router, &names)?;
         // The users of a domain that Jitsi takes over may be there for chat.
         let is_new = |it: &&Domain| old.is_none_or(|old| !Names::of(old).users.contains(&it.name));
         for new in wanted.iter().filter(is_new) {
