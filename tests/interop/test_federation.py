@@ -116,6 +116,20 @@ async def test_direct_tls_works_in_both_directions(world: World, name: str) -> N
         assert peer.host.run("ss", "--tcp", "--no-header", "state", "established", f"{end} = :{DIRECT}").stdout
 
 
+async def test_a_fixed_address_replaces_an_open_link_and_can_be_reverted(world: World) -> None:
+    ann, bob = await world.namesakes("ours", "prosody")
+    await talk(ann, bob)
+
+    def link() -> dict:
+        return next(it for it in world.ours.xmpp("federation", "links", bob.domain)["links"] if it["local"] == ann.domain)
+
+    async with changed(world, f"set --address {bob.domain}={world.internet.hub.address}", f"set --no-address {bob.domain}"):
+        await eventually(lambda: link()["state"] != "connected", "the link is closed")
+        ann.write(bob.jid, "waits")
+        await eventually(lambda: link()["failures"] > 0, "the new address is tried")
+    await bob.read("waits")
+
+
 async def test_a_domain_without_srv_records_is_reached_at_its_address(world: World) -> None:
     ours, prosody = await world.sites("ours", "prosody")
     await talk(await Person.new(ours), await Person.new(prosody, domain="plain.test"))

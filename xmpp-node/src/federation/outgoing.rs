@@ -26,6 +26,7 @@ mod tests;
 mod trial;
 
 use std::fmt::Debug;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -143,6 +144,7 @@ impl Links {
         };
         let (local, remote) = (local.as_str(), remote.as_str());
         let (pair, deadline) = (Pair { local, remote }, Instant::now() + ATTEMPT_TIMEOUT);
+        let settings = self.dial_settings(remote);
         let connecting = async {
             self.dial(pair, &self.discover(remote).await?, deadline)
                 .await
@@ -163,7 +165,8 @@ impl Links {
                     return;
                 }
                 debug!(local, remote, address = %candidate, ?negotiated, "outgoing link established");
-                link::serve(&attachment, stream, negotiated).await
+                let outdated = self.dial_settings_change(remote, settings);
+                link::serve(&attachment, stream, negotiated, outdated).await
             }
             Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
         };
@@ -188,6 +191,26 @@ impl Links {
                 attachment.fail(cause, error, written);
             }
             End::Closed | End::Detached => debug!(local, remote, ?end, "outgoing link ended"),
+        }
+    }
+
+    /// A hash of the settings that decide where a link to this domain leads, and whether that server is trusted.
+    fn dial_settings(&self, remote: &str) -> u64 {
+        let (router, mut hasher) = (self.applied.router(), DefaultHasher::new());
+        let settings = federation::settings(&router);
+        let address = settings.addresses.get(remote);
+        let address = address.map(|it| (&it.host, it.port, it.direct_tls));
+        (address, &settings.authorities, &settings.networks).hash(&mut hasher);
+        hasher.finish()
+    }
+
+    /// Returns when [`Self::dial_settings`] differs from `old`.
+    async fn dial_settings_change(&self, remote: &str, old: u64) {
+        let mut changes = self.applied.federation_changes();
+        while self.dial_settings(remote) == old {
+            if changes.changed().await.is_err() {
+                return;
+            }
         }
     }
 

@@ -56,6 +56,8 @@ struct Link<'a> {
     start: Instant,
     /// The queue has more than was written.
     has_more: bool,
+    /// The link was dialled with settings that have changed, so it closes as if its node stopped.
+    is_outdated: bool,
     /// The next stanza must wait until all earlier ones are confirmed.
     is_draining: bool,
     /// Exists while deferred replies are being delivered.
@@ -69,11 +71,12 @@ struct Link<'a> {
     broken: Option<(io::Error, Duration)>,
 }
 
-/// Serves a link until it ends. Also returns the last position that was written.
+/// Serves a link until it ends, and closes it when `outdated` returns. Also returns the last position that was written.
 pub(super) async fn serve(
     attachment: &Attachment<'_>,
     stream: Stream,
     negotiated: Negotiated,
+    outdated: impl Future<Output = ()>,
 ) -> (End, u64) {
     let links = attachment.links;
     let state = |it: &Session| (it.epoch, it.queue.confirmed());
@@ -92,6 +95,7 @@ pub(super) async fn serve(
         epoch,
         start: Instant::now(),
         has_more: true,
+        is_outdated: false,
         is_draining: false,
         completer: None,
         allowance: MAX_ALLOWANCE,
@@ -101,6 +105,7 @@ pub(super) async fn serve(
     };
     let mut gate = links.contact.watch();
     let mut alarm = std::pin::pin!(sleep_until(link.start));
+    let mut outdated = std::pin::pin!(outdated);
     let end = loop {
         if let Err(end) = link.advance() {
             break end;
@@ -122,6 +127,7 @@ pub(super) async fn serve(
             },
             () = attachment.signal.changed() => {}
             () = rows(&mut link.completer) => {}
+            () = &mut outdated, if !link.is_outdated => link.is_outdated = true,
             _ = gate.changed() => {}
             () = &mut alarm => {}
         }
@@ -228,7 +234,7 @@ impl Link<'_> {
                 false => Ok(()),
             };
         }
-        let is_stopping = self.attachment.links.is_shut();
+        let is_stopping = self.is_outdated || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
                 (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
