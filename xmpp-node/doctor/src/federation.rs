@@ -233,7 +233,8 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> String {
         ),
         TrialStep::Incoming => format!(
             "publish the records from `xmpp cluster dns`, and allow incoming TCP connections to their ports on all members; \
-             check that {remote} trusts the certificate of {local}; `xmpp doctor` checks the records and the certificate"
+             check that {remote} trusts the certificate of {local}; `xmpp doctor` checks the records and the certificate. \
+             If all of that is correct, retry in five minutes: after a failed connection, ejabberd waits that long"
         ),
     }
 }
