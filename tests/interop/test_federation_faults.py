@@ -216,4 +216,5 @@ async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World)
         await bob.tell(ann, number)
     await victim.ping(victim.domain)
     # The others have overtaken most of the flood, which waits in its sender's buffers.
+    print(f"{len(victim.inbox)} of {flood} have arrived")
     assert len(victim.inbox) < flood / 4 and flooder.received.empty()
