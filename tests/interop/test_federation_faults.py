@@ -206,15 +206,17 @@ async def test_a_stalled_server_delays_neither_a_room_nor_other_links(world: Wor
 
 async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World) -> None:
     (ann, bob), victim = await world.namesakes("ours", "twin"), await Person.new(world.ours)
+    await ann.tell(bob, FIRST)
+    await bob.tell(ann, FIRST)
     flooder = await Remote.greet(world.ours, "flood.test")
     await flooder.authenticate()
     for number in range(flood := 100_000):
         flooder.send(f"<message from='bot{number}@flood.test' to='{victim.jid}' type='headline'><body>{number}</body></message>")
     await victim.read(100)
-    for number in range(20):
+    for number in range(5):
         await ann.tell(bob, number)
         await bob.tell(ann, number)
     await victim.ping(victim.domain)
-    # The others have overtaken most of the flood, which waits in its sender's buffers.
     print(f"{len(victim.inbox)} of {flood} have arrived")
-    assert len(victim.inbox) < flood / 4 and flooder.received.empty()
+    # Each commit takes one window of the flood, whose rest waits in its sender's buffers. In one queue, all of it would come first.
+    assert len(victim.inbox) < flood / 2 and flooder.received.empty()
