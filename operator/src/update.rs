@@ -282,6 +282,7 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
             "chat",
             "domains",
             "roomServices",
+            "federation",
             "erasureGracePeriodSeconds",
         ] {
             fields.remove(other);
