@@ -62,11 +62,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             at_snapshot = (snapshot, replies);
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
-        if consensus.log.bytes_since(snapshot) + work > enough
+        let is_due = consensus.log.bytes_since(snapshot) + work > enough
             && consensus.comparison.may_compact()
-            && !consensus.lagging.needs_log(snapshot)
-            && consensus.raft.trigger().snapshot().await.is_err()
-        {
+            && !consensus.lagging.needs_log(snapshot);
+        consensus.lagging.set_replaced(snapshot.filter(|_| is_due));
+        if is_due && consensus.raft.trigger().snapshot().await.is_err() {
             return;
         }
     }

@@ -10,7 +10,7 @@
 //! [`Lagging::window_bytes`] limits those to a part of the bound.
 //!
 //! openraft keeps no entries for a member that is receiving a snapshot, although it needs them next. So within the same bound
-//! the leader takes no new snapshot while it sends one, which would purge them.
+//! the leader takes no new snapshot while it sends one, which would purge them, and does not begin to send one that it is replacing.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -39,11 +39,16 @@ pub(super) struct Lagging {
     sending: Arc<Mutex<Sending>>,
 }
 
-/// When a snapshot was last seen on its way.
-#[derive(Debug, Clone, Copy, Default)]
+/// The transfers of snapshots.
+#[derive(Debug, Default)]
 struct Sending {
+    /// Each running transfer holds a clone.
+    running: Arc<()>,
+    /// When a snapshot was last seen on its way.
     to_member: Option<Instant>,
     to_voter: Option<Instant>,
+    /// The last index of the snapshot whose successor is being taken.
+    replaced: Option<u64>,
 }
 
 impl Lagging {
@@ -60,8 +65,13 @@ impl Lagging {
         }
     }
 
-    /// Runs beside the transfer of a snapshot, and never returns.
-    pub(super) async fn sending<T>(&self, to_voter: bool) -> T {
+    /// Runs beside the transfer of the snapshot that covers the entries up to `covered`. Returns only if that is being replaced,
+    /// and then at once. openraft tries again with the newest snapshot.
+    pub(super) async fn sending(&self, covered: Option<u64>, to_voter: bool) {
+        if covered.is_some() && self.lock().replaced == covered {
+            return;
+        }
+        let _running = Arc::clone(&self.lock().running);
         loop {
             // An attempt to reach a member that is away is over before this.
             sleep(FOLLOWS / 2).await;
@@ -75,8 +85,14 @@ impl Lagging {
 
     /// Whether a member is about to need the entries after the snapshot, which covers those up to `covered`.
     pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
-        is_recent(self.lock().to_member)
+        let is_sending = Arc::strong_count(&self.lock().running) > 1;
+        (is_sending || is_recent(self.lock().to_member))
             && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
+    }
+
+    /// Records the last index of the snapshot that is being replaced, if one is.
+    pub(super) fn set_replaced(&self, covered: Option<u64>) {
+        self.lock().replaced = covered;
     }
 
     /// Whether a snapshot is on its way to a voter, or has just arrived.

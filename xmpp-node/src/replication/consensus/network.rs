@@ -359,13 +359,13 @@ impl RaftNetworkV2<TypeConfig> for Client {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let link = self
-            .link()
-            .map_err(|_| StreamingError::Unreachable(Unreachable::new(&LinkError::Down)))?;
+        let failed = |error: LinkError| StreamingError::Unreachable(Unreachable::new(&error));
+        let link = self.link().map_err(|_| failed(LinkError::Down))?;
         let last = snapshot.meta.last_log_id;
         let votes = self.network.matched.votes(self.target);
         tokio::select! {
-            never = self.network.lagging.sending(votes) => never,
+            biased;
+            () = self.network.lagging.sending(last.map(|it| it.index), votes) => Err(failed(LinkError::Full)),
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = snapshot_transfer::send(&link, vote, snapshot) => {
                 let answer = sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
