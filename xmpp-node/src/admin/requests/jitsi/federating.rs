@@ -12,7 +12,8 @@ pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {
     let is_open = |name: &&String| federation::settings(router).services.contains(*name);
     let domain = names.users.iter().find(federates).map(|it| (it, "disable"));
     let service = names.rooms.iter().find(is_open);
-    let Some((name, command)) = domain.or(service.map(|it| (it, "set --close-rooms"))) else {
+    let service = service.map(|it| (it, "set --close-rooms"));
+    let Some((name, command)) = domain.or(service) else {
         return Ok(());
     };
     let text = format!("domain: {name} federates, which Jitsi Meet does not support");
