@@ -1788,6 +1788,242 @@ spec:
                 required:
                 - type
                 type: object
+              federation:
+                description: |-
+                  Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain` reach all servers.
+                  Public servers also need `expose`, and a certificate from a public CA in `tls`. Changes do not restart pods.
+                  Disabled by default.
+                nullable: true
+                properties:
+                  abuseAddress:
+                    description: The address at which other servers can report abuse,
+                      such as `mailto:abuse@example.test`.
+                    maxLength: 256
+                    minLength: 3
+                    nullable: true
+                    pattern: ^[a-z]+:[!-~]+$
+                    type: string
+                  addresses:
+                    description: Fixed addresses of remote domains, which replace
+                      their SRV records. At most 64.
+                    items:
+                      description: The fixed address of a remote domain.
+                      properties:
+                        directTLS:
+                          description: Uses direct TLS (XEP-0368) instead of STARTTLS.
+                            Default false.
+                          type: boolean
+                        domain:
+                          description: The remote domain. Its subdomains, such as
+                            its room service, need their own entries.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                          type: string
+                        host:
+                          description: |-
+                            DNS name or IP address of the server, which may be private. Use the full name of a Service, such as
+                            `xmpp.chat.svc.cluster.local`.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
+                          type: string
+                        port:
+                          description: The server's port. Default 5269, or 5270 with
+                            `directTLS`.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          nullable: true
+                          type: integer
+                      required:
+                      - domain
+                      - host
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - domain
+                    x-kubernetes-list-type: map
+                  allow:
+                    description: The remote domains of the mode `List`, each with
+                      its subdomains. At most 200.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    maxItems: 200
+                    type: array
+                  allowedNetworks:
+                    description: |-
+                      Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64. By default, members
+                      connect only to public addresses and to those in `addresses`.
+                    items:
+                      maxLength: 49
+                      minLength: 4
+                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                      type: string
+                    maxItems: 64
+                    type: array
+                  blocked:
+                    description: |-
+                      Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked with `kubectl xmpp
+                      federation block` also stay blocked.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    maxItems: 1000
+                    type: array
+                  bridges:
+                    description: The names of the bridges that federate, at most 32.
+                      By default, no bridge federates.
+                    items:
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                      type: string
+                    maxItems: 32
+                    type: array
+                  ca:
+                    description: CAs that are trusted for remote servers, in addition
+                      to the public CAs.
+                    nullable: true
+                    properties:
+                      configMapRef:
+                        description: The ConfigMap that contains the CA certificates.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret or ConfigMap.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretRef:
+                        description: The Secret that contains the CA certificates.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret or ConfigMap.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: a CA must have exactly one of secretRef and configMapRef
+                      rule: has(self.secretRef) != has(self.configMapRef)
+                  domains:
+                    description: Additional local domains that federate, at most 32.
+                      Domains that are not listed do not federate.
+                    items:
+                      description: A local domain that federates.
+                      properties:
+                        allow:
+                          description: The remote domains of the mode `List`, each
+                            with its subdomains. At most 200.
+                          items:
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                            type: string
+                          maxItems: 200
+                          type: array
+                        mode:
+                          description: The federation mode of a domain.
+                          enum:
+                          - Disabled
+                          - Push
+                          - List
+                          - Open
+                          nullable: true
+                          type: string
+                        name:
+                          description: The name of a domain in `spec.domains`. If
+                            it equals `spec.domain`, this entry overrides the settings
+                            for that domain.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                          type: string
+                        push:
+                          description: In the mode `List`, also allows push notifications
+                            through any app server. Default false.
+                          type: boolean
+                        rejectStrangers:
+                          description: Rejects messages from remote users who are
+                            not contacts. Default false.
+                          type: boolean
+                      required:
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'allow needs a mode: set mode to List to federate
+                          only with these domains'
+                        rule: '!has(self.allow) || has(self.mode)'
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  mode:
+                    description: The federation mode of a domain.
+                    enum:
+                    - Disabled
+                    - Push
+                    - List
+                    - Open
+                    nullable: true
+                    type: string
+                  push:
+                    description: In the mode `List`, also allows push notifications
+                      through any app server. Default false.
+                    type: boolean
+                  rejectStrangers:
+                    description: Rejects messages from remote users who are not contacts.
+                      Default false.
+                    type: boolean
+                  roomServices:
+                    description: |-
+                      The domains of the room services that remote users may use, such as `conference.example.test`. At most 32. The
+                      domain that a service belongs to needs the mode `List` or `Open`. By default, all rooms are closed to remote users.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    maxItems: 32
+                    type: array
+                type: object
+                x-kubernetes-validations:
+                - message: 'allow needs a mode: set mode to List to federate only
+                    with these domains'
+                  rule: '!has(self.allow) || has(self.mode)'
               hibernated:
                 description: |-
                   Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
@@ -3564,7 +3800,19 @@ spec:
                     description: |-
                       Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
                       domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
-                      Kubernetes cluster.
+                      Kubernetes cluster. With `spec.federation`, the list includes the records for other XMPP servers.
+                    items:
+                      type: string
+                    type: array
+                type: object
+              federation:
+                description: Status of federation. Present while federation is enabled.
+                nullable: true
+                properties:
+                  names:
+                    default: []
+                    description: The domains, room services and bridges that federate,
+                      sorted.
                     items:
                       type: string
                     type: array

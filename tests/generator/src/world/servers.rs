@@ -28,7 +28,7 @@ impl World {
         if stanza.to.is_none() && stanza.to_fault.is_none() {
             stanza.to = Jid::parse("ann@a.test").ok();
         }
-        stanza.from = Some(from.clone());
+        stanza.from = Some(from);
         match choices.one_in(32) {
             true => self.submit_remote(Some(("a.test", "yonder.test")), stanza),
             false => self.submit_remote(None, stanza),

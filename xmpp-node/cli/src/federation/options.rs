@@ -165,8 +165,8 @@ impl Options {
             (None, mode) => mode,
         };
         // In the mode open, the list only lifts a quota. Nobody must believe that it restricts anything.
-        let lists = !(self.allow.is_empty() && self.disallow.is_empty())
-            && !matches!(self.mode, Some(Mode::Open));
+        let names_domains = !self.allow.is_empty() || !self.disallow.is_empty();
+        let lists = names_domains && !matches!(self.mode, Some(Mode::Open));
         if (lists || self.push == Some(true)) && policy.mode != FederationMode::List {
             return Err(Failure::Misuse {
                 message: format!("--allow, --disallow and --push do not change who can be reached in the mode {}", policy.mode.name()),

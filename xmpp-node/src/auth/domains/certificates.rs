@@ -16,7 +16,9 @@ use crate::security::tls::Shown;
 
 /// The certificates from ACME that were opened, by name, each with the sealed key from which it came.
 #[derive(Debug, Default)]
-pub(super) struct Opened(Mutex<HashMap<String, (Vec<u8>, Arc<Shown>)>>);
+pub(super) struct Opened(Mutex<HashMap<String, Entry>>);
+
+type Entry = (Vec<u8>, Arc<Shown>);
 
 impl Domains {
     /// Whether [`Self::certificate`] may have a result for any name.

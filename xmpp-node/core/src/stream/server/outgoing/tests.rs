@@ -74,8 +74,9 @@ fn each_kind_of_peer_leads_to_an_established_stream() {
     let failed = "<failed xmlns='urn:xmpp:sm:3'/>";
     let unprefixed = "<result xmlns='jabber:server:dialback' type='valid'/>";
     let (sasl, plain) = ([AUTH, OWN_HEADER].concat(), Mode::Plain);
+    type Texts<'a> = &'a [&'a str];
     #[rustfmt::skip]
-    let cases: [(&[&str], &[&str], Mode, Option<usize>); 9] = [
+    let cases: [(Texts<'_>, Texts<'_>, Mode, Option<usize>); 9] = [
         (&[&external, SUCCESS, &managed, ENABLED], &[&sasl, ENABLE], Mode::Managed, Some(524_288)),
         (&[&external, SUCCESS, &managed, failed], &[&sasl, ENABLE], plain, Some(524_288)),
         (&[&external, SUCCESS, &empty], &[&sasl], plain, None),
