@@ -512,7 +512,9 @@ fn check_consistency(router: &Router) {
         let relayed = queue.accepted_load().1.stanzas;
         assert!(relayed.max(originals - relayed) <= u64::from(limits.queue_stanzas));
         let times = if router.level < Level::V0_3 { 2 } else { 3 };
-        assert!(queue.len() as u64 <= times * u64::from(limits.queue_stanzas));
+        // On a route, only the bytes of what rooms send count.
+        let exempt = local.map_or(0, |_| queue.broadcast_load().stanzas);
+        assert!(queue.len() as u64 - exempt <= times * u64::from(limits.queue_stanzas));
         assert!(cost <= limits.queue_bytes.saturating_mul(times));
         bytes += cost - queue.after(0).map(|item| copies.add(item)).sum::<u64>();
         if let Some(shared) = &session.shared {
