@@ -64,9 +64,8 @@ pub struct Route {
     /// Whether the queue comes from a backup, and asks for no link until it grows or any remote server connects. So a cluster that is
     /// restored for a test sends nothing by itself.
     pub is_held: bool,
-    /// The first stanza of the queue, the number of failed links on which it was written, and how many of the last ones in a row
-    /// were [unconfirmed](LinkFault::Unconfirmed).
-    writes: (Position, u32, u32),
+    /// The first stanza of the queue, and the number of failed links on which it was written.
+    writes: (Position, u32),
     /// When a stanza last passed, or a link ended.
     used: u64,
     /// When `apply` next checks whether the route is idle.

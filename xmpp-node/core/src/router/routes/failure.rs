@@ -4,10 +4,12 @@
 //! |---|---|---|
 //! | a refused address, a bad certificate | gives up at once | gives up at once |
 //! | no DNS record | after a minute | at once |
+//! | the server confirms nothing | after a minute | after the second attempt |
 //! | the server refuses us | after 10 minutes | after the second attempt |
 //! | all others | after an hour | after the second attempt |
 //!
-//! Another node makes the second attempt, so one node without a way out bounces nothing.
+//! Another node makes the second attempt, so one node without a way out bounces nothing. A server that confirms nothing may get a
+//! duplicate on each link. Such a link lasts at least 30 s, so there are at most three.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +44,7 @@ pub enum LinkFault {
     Lost,
     /// The server ended the link with a stream error that a stanza can cause.
     Rejected,
-    /// The server read stanzas, but confirmed none.
+    /// Stanzas were written, but the server neither answered a ping nor closed the stream.
     Unconfirmed,
 }
 
@@ -114,7 +116,9 @@ impl LinkFault {
             Self::Refused => "the server refused the domain or its authentication",
             Self::Lost => "the connection to the server was lost",
             Self::Rejected => "the server closed the stream with an error",
-            Self::Unconfirmed => "the server did not confirm the delivery",
+            Self::Unconfirmed => {
+                "the server did not confirm the delivery, which may still have succeeded"
+            }
         }
     }
 
@@ -135,13 +139,9 @@ impl LinkFault {
         match self {
             Self::Forbidden | Self::Certificate => (0, 1),
             Self::NotFound => (MINUTE, 1),
+            Self::Unconfirmed => (MINUTE, 2),
             Self::Refused => (10 * MINUTE, 2),
-            Self::Dns
-            | Self::Connect
-            | Self::Tls
-            | Self::Lost
-            | Self::Rejected
-            | Self::Unconfirmed => (HOUR, 2),
+            Self::Dns | Self::Connect | Self::Tls | Self::Lost | Self::Rejected => (HOUR, 2),
         }
     }
 }

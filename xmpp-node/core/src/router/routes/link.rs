@@ -10,7 +10,7 @@
 //! |---|---|
 //! | rejected | the unconfirmed stanzas are written one at a time; one that is rejected again is bounced |
 //! | lost | the same from the second link on; the stanza is bounced after [`MAX_LOST`] links |
-//! | unconfirmed | after [`MAX_UNCONFIRMED`] such links in a row, what was written counts as delivered |
+//! | unconfirmed | the route soon gives up: see `failure` |
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,6 @@ use crate::module::Event;
 use crate::router::{ApplyEvent, Context, NodeRun, Router, SessionId, checksum_numbers};
 
 const MAX_LOST: u32 = 8;
-const MAX_UNCONFIRMED: u32 = 3;
 
 /// What a node reports of a route. `stream` is the number of the request that has claimed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -232,17 +231,13 @@ impl Router {
         let (Some(item), Some(route)) = (item, &mut session.route) else {
             return;
         };
-        let (writes, unconfirmed) = match route.writes {
-            (place, writes, unconfirmed) if place == item.position() => (writes + 1, unconfirmed),
-            _ => (1, 0),
+        let writes = match route.writes {
+            (place, writes) if place == item.position() => writes + 1,
+            _ => 1,
         };
-        let unconfirmed = (unconfirmed + 1) * u32::from(cause == LinkFault::Unconfirmed);
-        route.writes = (item.position(), writes, unconfirmed);
+        route.writes = (item.position(), writes);
         let was_alone = written == first && first <= route.careful_until;
         let condition = match cause {
-            LinkFault::Unconfirmed if unconfirmed >= MAX_UNCONFIRMED => {
-                return self.confirm_route(id, written, context);
-            }
             LinkFault::Rejected if was_alone => StanzaCondition::PolicyViolation,
             LinkFault::Lost if was_alone && writes >= MAX_LOST => cause.condition(),
             _ => {

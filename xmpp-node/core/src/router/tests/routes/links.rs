@@ -255,15 +255,7 @@ fn only_the_stanza_that_ends_a_link_twice_is_bounced() {
 
 #[test]
 fn a_stanza_is_written_on_a_bounded_number_of_links() {
-    let mut place = known(&["1", "2", "3"]);
-    fail(&mut place, LinkFault::Unconfirmed, 2);
-    fail(&mut place, LinkFault::Lost, 2);
-    for _ in 0..3 {
-        assert_eq!(queued(&place, REMOTE).len(), 3);
-        fail(&mut place, LinkFault::Unconfirmed, 2);
-    }
-    assert_eq!(queued(&place, REMOTE), ["3"]);
-    write(&mut place, BOB, "4");
+    let mut place = known(&["3", "4"]);
     for _ in 0..7 {
         fail(&mut place, LinkFault::Lost, 1);
         fail(&mut place, LinkFault::Connect, 0);
@@ -272,6 +264,25 @@ fn a_stanza_is_written_on_a_bounded_number_of_links() {
     fail(&mut place, LinkFault::Lost, 1);
     assert_eq!(returned(&mut place), ["3!remote-server-timeout"]);
     assert_eq!(queued(&place, REMOTE), ["4"]);
+}
+
+#[test]
+fn senders_get_an_error_if_three_links_in_a_row_confirm_nothing() {
+    let mut place = known(&["1", "2"]);
+    fail(&mut place, LinkFault::Unconfirmed, 2);
+    fail(&mut place, LinkFault::Connect, 0);
+    for _ in 0..3 {
+        place.harness.wait(30);
+        assert_eq!(queued(&place, REMOTE), ["1", "2"]);
+        fail(&mut place, LinkFault::Unconfirmed, 2);
+    }
+    assert!(last_text(&place, "ann").contains("may still have succeeded"));
+    assert_eq!(
+        returned(&mut place),
+        ["1!remote-server-timeout", "2!remote-server-timeout"]
+    );
+    let (_, route) = route(&place);
+    assert_eq!((route.sent, route.returned), (1, 2));
 }
 
 #[test]
