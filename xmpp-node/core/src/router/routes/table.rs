@@ -4,8 +4,11 @@
 //! heard, and otherwise five minutes.
 //!
 //! # Bounds
-//! There are at most [`MAX_ROUTES`]. From three quarters of that on, a new route replaces an idle one. One registered domain may have an
-//! eighth of the free places. One sender may open [`OPENED`] routes in an hour.
+//! Senders and new incoming streams are refused at [`MAX_ROUTES`]. From three quarters of that on, a new route replaces an idle one. One
+//! registered domain may have an eighth of the free places. One sender may open [`OPENED`] routes in an hour.
+//!
+//! A pair that is already authenticated always gets its route, because its stanzas are acknowledged. So the number can exceed the
+//! maximum by the pairs of the open incoming streams, which nodes limit.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -23,7 +26,7 @@ use crate::router::{
     Shared, Tally,
 };
 
-/// The maximum number of routes.
+/// The number of routes from which new pairs are refused.
 pub const MAX_ROUTES: usize = 8192;
 /// The routes that one sender may open in an hour, and the same while more than half of all places are taken.
 const OPENED: [u64; 2] = [512, 64];
@@ -176,12 +179,10 @@ impl Router {
         Ok(id)
     }
 
-    /// Opens a route for stanzas from a stream that its node has admitted. They are lost without one, so only the maximum applies.
+    /// Opens a route for stanzas from a stream that its node has admitted. They are lost without one, so no limit applies.
     pub(super) fn open_for_receiver(&mut self, local: &str, remote: &str, context: &mut Context) {
         self.evict_route(context);
-        if self.route_count() < MAX_ROUTES {
-            self.open_route(local, remote, context);
-        }
+        self.open_route(local, remote, context);
     }
 
     pub(super) fn open_for_trial(&mut self, local: &str, remote: &str, context: &mut Context) {
@@ -189,7 +190,10 @@ impl Router {
             Some(route) => route.used = context.stamp,
             None => {
                 if federation::access(self, local, remote) != Access::Closed {
-                    self.open_for_receiver(local, remote, context);
+                    self.evict_route(context);
+                    if self.route_count() < MAX_ROUTES {
+                        self.open_route(local, remote, context);
+                    }
                 }
             }
         }

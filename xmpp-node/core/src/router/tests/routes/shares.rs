@@ -121,6 +121,41 @@ fn the_subdomains_of_one_domain_get_a_part_of_all_routes() {
 }
 
 #[test]
+fn with_all_routes_in_use_new_pairs_are_refused_and_admitted_ones_lose_nothing() {
+    let mut place = open();
+    let (at, now) = (place.harness.at(1), place.harness.stopped);
+    let mut context = Context::new(place.harness.index, now.expect("a time"), Vec::new());
+    let router = &mut place.harness.router;
+    assert_eq!(router.admits_remote(DOMAIN, REMOTE), Ok(()));
+    for number in 0..=MAX_ROUTES {
+        let (local, remote) = (DOMAIN.to_owned(), format!("server{number}.test"));
+        let id = SessionId::of_route(&local, &remote);
+        let trial = RouteStep::Trial { local, remote };
+        router.route_step(id, (at, 0), &trial, &mut context);
+    }
+    assert_eq!(router.route_count(), MAX_ROUTES);
+    let refused = router.admits_remote(DOMAIN, "new.test");
+    assert_eq!(refused, Err(Inadmissible::Full));
+
+    let texts = [
+        chat(BOB, &full("ann"), "1"),
+        chat(BOB, "nobody@example.test", "2"),
+    ];
+    let texts = texts.each_ref().map(String::as_str);
+    place.harness.receive_on(1, (DOMAIN, REMOTE), &texts);
+    assert_eq!(place.harness.waiting(session("ann")), ["1"]);
+    assert_eq!(queued(&place, REMOTE), ["2!service-unavailable"]);
+    assert_eq!(place.harness.router.route_count(), MAX_ROUTES + 1);
+
+    // A minute later the others count as idle, and a new route replaces one of them.
+    place.harness.wait(60);
+    let other = chat("eve@other.test", &full("ann"), "3");
+    place.harness.receive(&[&other]);
+    assert_eq!(place.harness.waiting(session("ann")), ["1", "3"]);
+    assert_eq!(place.harness.router.route_count(), MAX_ROUTES + 1);
+}
+
+#[test]
 fn all_names_at_a_remote_domain_count_as_one_sender_in_the_queue_of_a_client() {
     let mut place = open_with(Limits {
         queue_stanzas: 80,
