@@ -12,6 +12,8 @@
 //! is full, the sender gets `resource-constraint`. An IQ does not reveal whether a user exists.
 //! Subscriptions are in `roster`, probes in `presence`.
 //!
+//! A message of type `error` from another server to a full address counts as one of type `normal`, also when a session ends.
+//!
 //! The traffic of a remote room that a client has joined has its own space in the queue, like private messages through local rooms. If
 //! that is full, the room gets `recipient-unavailable` and removes the client, which thus learns that it has missed something.
 //!
@@ -106,7 +108,7 @@ fn route(
         return Some(to_client(cx, sender, session, stanza));
     }
     let known = account.is_some();
-    Some(match (stanza.kind, Policy::of_type(stanza)) {
+    Some(match (stanza.kind, Policy::of(cx, stanza)) {
         (Kind::Iq, _) => return None,
         (Kind::Message, Policy::Store) if known => match direct_recipient(cx, user) {
             Some(best) => to_client(cx, sender, best, stanza),
@@ -214,7 +216,7 @@ fn redirect(
     // A message for an occupant is not for the user. The occupant has left with its session.
     let for_user =
         item.stanza.to().is_none_or(|to| !cx.is_at_service(&to)) && cx.account(user).is_some();
-    let policy = match (item.stanza.kind, Policy::of_type(&item.stanza)) {
+    let policy = match (item.stanza.kind, Policy::of(cx, &item.stanza)) {
         (Kind::Message, Policy::Store) if for_user => {
             if let Some(best) = best {
                 item = cx.requeue(best, item.unpinned()).err()?;

@@ -109,6 +109,14 @@ pub(super) enum Policy {
 }
 
 impl Policy {
+    /// Like [`Self::of_type`], but a [remote error](is_remote_error) is stored too.
+    pub(super) fn of(router: &Router, message: &RoutedStanza) -> Self {
+        match is_remote_error(router, message) {
+            true => Self::Store,
+            false => Self::of_type(message),
+        }
+    }
+
     /// Decides by the type of the message (RFC 6121, 8.5.2.2.1). An unknown type counts as `normal`.
     pub(super) fn of_type(message: &RoutedStanza) -> Self {
         match message.stanza_type().as_deref() {
@@ -132,8 +140,18 @@ impl Policy {
     }
 }
 
-/// Stores an accepted message of type `chat` or `normal`, if its content allows that.
-pub(super) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
+/// Whether this is the error for a message that a client has sent to another server. It can come hours later, so it waits for the user
+/// although XEP-0160, 3 advises against that. Errors for a bare JID answer the server's own messages, such as PEP events.
+pub(crate) fn is_remote_error(router: &Router, stanza: &RoutedStanza) -> bool {
+    !stanza.answerable
+        && stanza.kind == Kind::Message
+        && stanza.parties().is_some_and(|(from, to)| {
+            !to.is_bare() && router.is_remote(from.domain()) && !router.is_service(from.domain())
+        })
+}
+
+/// Stores an accepted message with [`Policy::Store`], if its content allows that.
+pub(crate) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
     match Policy::of_content(cx, message) {
         Policy::Store => {}
         Policy::Bounce => return Outcome::Error(StanzaCondition::ServiceUnavailable),

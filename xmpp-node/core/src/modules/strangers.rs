@@ -8,6 +8,7 @@
 //! |---|---|
 //! | a message for the offline queue | `resource-constraint` beyond the [share](DOMAIN_SHARE) of its domain, or if the queue is half full |
 //! | a message, or an IQ `set` to a client, if the user's domain refuses strangers | an error, unless it is a contact's invitation to a room |
+//! | an error for a client that has no session, if the user's domain refuses strangers | discarded |
 //!
 //! Subscription requests always pass, within the limits of `roster`. Anonymous users get nothing from other servers.
 //!
@@ -101,8 +102,13 @@ impl Module for Strangers {
             Kind::Iq => !to.is_bare() && kind.as_deref() == Some("set"),
             Kind::Presence => false,
         };
-        if !is_for_user || !stanza.answerable {
+        if !is_for_user {
             return None;
+        }
+        if !stanza.answerable {
+            let client = cx.account(user).zip(to.resource());
+            let is_bound = client.is_some_and(|(it, resource)| it.sessions.get(resource).is_some());
+            return (!is_bound && is_refused(cx, user, stanza)).then_some(Outcome::Discarded);
         }
         if imitates_server(stanza)
             || blocking::is_used(cx)
@@ -111,8 +117,7 @@ impl Module for Strangers {
         {
             return Some(Outcome::Error(StanzaCondition::ServiceUnavailable));
         }
-        let policy = federation::policy(cx, user.domain());
-        if !policy.is_some_and(|it| it.refuses_strangers) || !is_from_stranger(cx, user, stanza) {
+        if !is_refused(cx, user, stanza) {
             return None;
         }
         let is_invited =
@@ -191,6 +196,11 @@ fn forget_delivered(cx: &mut Effects<'_>, user: BareJid<'_>) {
     {
         change(cx, user, |it| it.offline.clear());
     }
+}
+
+fn is_refused(router: &Router, user: BareJid<'_>, stanza: &RoutedStanza) -> bool {
+    federation::policy(router, user.domain()).is_some_and(|it| it.refuses_strangers)
+        && is_from_stranger(router, user, stanza)
 }
 
 fn is_from_stranger(router: &Router, user: BareJid<'_>, stanza: &RoutedStanza) -> bool {

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 /// Counts what became of every accepted stanza since the cluster was initialised.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
-    /// Stanzas accepted from sessions. Replies of the server are not included.
+    /// Stanzas accepted from sessions. Replies of the server are not included, except for the errors that routes return for the
+    /// messages of users.
     pub accepted: u64,
     /// Stanzas that the recipient confirmed, or that the server itself handled, such as a ping to
     /// its domain.

@@ -11,8 +11,10 @@
 //! | `link` | how nodes claim routes, and what follows from a failed link |
 //! | `failure` | the causes of failures, the back-off, and when a route gives up |
 //! | `trimming` | removes stanzas that will not be delivered |
+//! | `bounces` | returns their errors to users, also to those who have left |
 //! | `table` | opens and ends routes, and counts what they hold |
 
+mod bounces;
 mod failure;
 mod link;
 mod receiving;

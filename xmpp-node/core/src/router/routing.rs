@@ -25,7 +25,6 @@ use super::checksum::checksum_numbers;
 use super::dispatch::first;
 use super::entry::packing::Packed;
 use super::quota::fits;
-use super::routes::domain_of;
 use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, SessionKind};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -247,12 +246,21 @@ impl Router {
             }
             return;
         }
-        let sender = from.and_then(|from| match self.session_of(&from, &reply, context) {
-            Some(sender) => Some((sender, reply)),
-            None => self.for_other_client(&from, &reply),
-        });
+        let (sender, reply) = match from {
+            Some(from) => match self.session_of(&from, &reply, context) {
+                Some(sender) => (Some(sender), reply),
+                None => self
+                    .for_other_client(&from, &reply)
+                    .map_or((None, reply), |(client, reply)| (Some(client), reply)),
+            },
+            None => (None, reply),
+        };
+        // The error for a chat state is of no use later.
+        if !item.stanza.is_chat_state() && self.accept_error(sender, &reply, context) {
+            return;
+        }
         match sender {
-            Some((sender, reply)) => {
+            Some(sender) => {
                 self.reply(sender, reply, context);
                 // Each reply needs an offset of its own, as each accepted stanza has one.
                 context.offset += 1;
@@ -262,21 +270,6 @@ impl Router {
                 self.ledger.replies_dropped += 1;
             }
         }
-    }
-
-    /// The newest client of a user, and an error of another server addressed to it. A route waits longer than many sessions last.
-    fn for_other_client(
-        &self,
-        user: &Jid,
-        error: &RoutedStanza,
-    ) -> Option<(SessionId, RoutedStanza)> {
-        if error.kind == Kind::Iq || !self.is_remote(domain_of(&error.from()?)) {
-            return None;
-        }
-        let ids = self.sessions_of(user.entity()?).into_iter();
-        let clients = ids.filter_map(|id| Some((id, self.sessions.get(&id)?)));
-        let (id, client) = clients.max_by_key(|(_, it)| (it.attached.is_some(), it.since))?;
-        Some((id, error.with(Some(client.name.as_str()), "")))
     }
 
     /// Whether this is the session of a sleeping phone.

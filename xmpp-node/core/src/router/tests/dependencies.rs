@@ -95,6 +95,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/quota", "sizing"),
     ("router/recovery", "erasure store"),
     ("router/routes", "federation"),
+    ("router/routes/bounces", "offline"),
     ("router/routes/receiving", "federation"),
     ("router/routes/sending", "federation"),
     ("router/routes/table", "federation"),

@@ -1,5 +1,6 @@
 //! Routes to other servers. The tests of each subject are in the files of this folder.
 
+mod bounces;
 mod links;
 mod policy;
 mod shares;
