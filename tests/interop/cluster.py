@@ -174,7 +174,7 @@ class Cluster:
 
     def downs(self) -> int:
         """How often a node was declared down."""
-        return self.logs().count(" is gone: ")
+        return self.logs().count("the node is unreachable; its sessions are detached")
 
     def next_bridge(self) -> str:
         """The JID that the next bridge will have."""
