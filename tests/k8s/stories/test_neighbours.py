@@ -104,6 +104,15 @@ def test_members_take_each_certificate_of_cert_manager_without_a_restart(
     bed.kubectl("delete", "secret", "xmpp-issued", "--namespace", cluster.namespace)
     eventually(lambda: shown() != first, "the member has the next one", within=EFFECT)
     cluster.becomes_whole(1)
+
+    rooms = f"conference.{DOMAIN}"
+    cluster.change(federation={"mode": "List", "allow": ["other.test"], "roomServices": [rooms]})
+    try:
+        eventually(lambda: cluster.condition("FederationReady")["status"] == "True", "the cluster federates", within=2 * EFFECT)
+        eventually(lambda: rooms.encode() in shown(), "the certificate names the room service", within=EFFECT)
+    finally:
+        cluster.change(federation=None)
+    cluster.becomes_whole(1, within=2 * EFFECT)
     assert cluster.uids() == pods
 
 
