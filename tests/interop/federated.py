@@ -88,8 +88,8 @@ class World:
 
 
 @contextmanager
-def world_of(factory: pytest.TempPathFactory, release: str, twin_size: int = 1) -> Iterator[World]:
-    with Internet.closed(factory.mktemp("net")) as internet:
+def world_of(factory: pytest.TempPathFactory, release: str, twin_size: int = 1, ipv6: bool = False) -> Iterator[World]:
+    with Internet.closed(factory.mktemp("net"), ipv6) as internet:
         yield World(internet, release, twin_size)
 
 

@@ -24,7 +24,7 @@ from foreign import need, run
 from hosts import ROOT, Host
 from waiting import CEILING, wait_until
 
-#: The address of the DNS server, and the source of `Internet.socket`.
+#: The address of the DNS server in an IPv4 network, and the source of `Internet.socket`.
 HUB = "192.0.2.1"
 CLONE_NEWNET = 0x40000000
 #: Variables that would make a program trust other CAs, or use a proxy.
@@ -32,28 +32,30 @@ FOREIGN = ("ssl_cert_file", "ssl_cert_dir", "http_proxy", "https_proxy", "all_pr
 
 
 class Internet:
-    """Use `Internet.closed`. `hub` is the host with the DNS server, and `authority` is the public CA."""
+    """Use `Internet.closed`. `hub` is the host with the DNS server, and `authority` is the public CA. With `ipv6`, there is no IPv4."""
 
-    def __init__(self, stack: ExitStack, directory: Path) -> None:
+    def __init__(self, stack: ExitStack, directory: Path, ipv6: bool) -> None:
+        # Without `nodad`, an IPv6 address is unusable for its first second.
+        self.family, self.prefix, self.mask = (socket.AF_INET6, "2001:db8::", "64 nodad") if ipv6 else (socket.AF_INET, "192.0.2.", "24")
         self.stack, self.directory, self.authority = stack, directory, Authority(directory, "public-ca")
         self.ca, self.hosts, self.zone, self.dns = self.authority.certificate, [], {}, stack.enter_context(ExitStack())
         (directory / "certs").mkdir()
         (directory / "certs/ca-certificates.crt").write_bytes(self.ca.read_bytes())
         run("openssl", "rehash", directory / "certs")
-        (directory / "resolv.conf").write_text(f"nameserver {HUB}\n")
-        self.hub = self._isolated("hub", HUB)
-        self.ip(self.hub, "link add bridge type bridge", f"address add {HUB}/24 dev bridge", "link set bridge up")
+        (directory / "resolv.conf").write_text(f"nameserver {self.prefix}1\n")
+        self.hub = self._isolated("hub", f"{self.prefix}1")
+        self.ip(self.hub, "link add bridge type bridge", f"address add {self.hub.address}/{self.mask} dev bridge", "link set bridge up")
         self.publish("", [])
 
     @classmethod
     @contextmanager
-    def closed(cls, directory: Path) -> Iterator["Internet"]:
+    def closed(cls, directory: Path, ipv6: bool = False) -> Iterator["Internet"]:
         """Everything on `stack` ends with the network."""
         if not ROOT:
             pytest.skip("only root can make namespaces")
         need("dnsmasq", "nft", "ss", "mount")
         with ExitStack() as stack:
-            yield cls(stack, directory)
+            yield cls(stack, directory, ipv6)
 
     def _isolated(self, name: str, address: str) -> Host:
         (self.directory / f"{name}.hosts").write_text(f"127.0.0.1 localhost {name}\n")
@@ -71,9 +73,9 @@ class Internet:
     def host(self, name: str) -> Host:
         """A new host with the interface `a`. Its `directory` does not exist yet."""
         number = len(self.hosts) + 10
-        self.hosts.append(host := self._isolated(name, f"192.0.2.{number}"))
+        self.hosts.append(host := self._isolated(name, f"{self.prefix}{number}"))
         self.ip(self.hub, f"link add port{number} type veth peer name a netns {host.pid}", f"link set port{number} master bridge up")
-        self.ip(host, f"address add {host.address}/24 dev a", "link set dev a up", f"route add default via {HUB}")
+        self.ip(host, f"address add {host.address}/{self.mask} dev a", "link set dev a up", f"route add default via {self.hub.address}")
         return host
 
     @staticmethod
@@ -81,14 +83,14 @@ class Internet:
         done = host.run("ip", "-batch", "-", given="\n".join(commands))
         assert done.returncode == 0, done
 
-    def socket(self, host: Host | None = None, family: int = socket.AF_INET) -> socket.socket:
+    def socket(self, host: Host | None = None) -> socket.socket:
         """A TCP socket of a host, by default of the hub, for use in this process."""
 
         def make() -> socket.socket:
             with open(f"/proc/{(host or self.hub).pid}/ns/net") as namespace:
                 if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET):
                     raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-            return socket.socket(family)
+            return socket.socket(self.family)
 
         # Only this thread enters the namespace.
         with ThreadPoolExecutor(1) as thread:

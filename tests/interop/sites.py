@@ -25,8 +25,8 @@ Pair = tuple[Path, Path]
 
 def records(domain: str, host: Host, service: str = "xmpp-server") -> list[str]:
     """The SRV record of a domain, whose target is in no certificate."""
-    target = f"{host.name}.hosting.test."
-    return [f"_{service}._tcp.{domain}. SRV 0 0 {DIRECT if service == 'xmpps-server' else STARTTLS} {target}", f"{target} A {host.address}"]
+    target, port = f"{host.name}.hosting.test.", DIRECT if service == "xmpps-server" else STARTTLS
+    return [f"_{service}._tcp.{domain}. SRV 0 0 {port} {target}", f"{target} {'AAAA' if ':' in host.address else 'A'} {host.address}"]
 
 
 class Site:
