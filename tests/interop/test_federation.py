@@ -162,6 +162,25 @@ async def test_a_message_to_an_unknown_server_returns_with_the_cause(world: Worl
     assert [(it["step"], it["ok"]) for it in await trial(world, f"{name}.test")][-1] == (step, False)
 
 
+async def test_a_user_who_has_left_gets_the_error_at_the_next_login(world: World) -> None:
+    (ann,) = await world.namesakes("ours")
+    world.internet.publish("hanging", ["hanging.test. A 192.0.2.1"])
+    with world.internet.socket() as listener:
+        listener.bind(("192.0.2.1", S2S[0]))
+        listener.listen()
+        sent = ann.write("bob@hanging.test", "undeliverable")
+        assert not await ann.has(".[@type='error']")
+        await ann.leave()
+
+    def queued() -> int:
+        return world.ours.xmpp("federation", "links", "hanging.test")["links"][0]["queue"]["stanzas"]
+
+    await eventually(lambda: queued() == 0, "the route gives up")
+    again = await Person.log_in(ann.site, ann.bare, "b")
+    error = await again.expect(f".[@id='{sent}']", "message")
+    assert (error.get("from"), condition(error)) == ("bob@hanging.test", "remote-server-timeout"), shown(error)
+
+
 async def test_a_private_address_is_dialed_only_if_its_network_is_allowed(world: World) -> None:
     internet, (ours,) = world.internet, await world.sites("ours")
     internet.ip(internet.hub, "address add 10.9.0.1/32 dev lo")
