@@ -47,7 +47,9 @@ pub(crate) enum Event<'a> {
         local: Option<&'a str>,
         remote: &'a str,
     },
-    /// The federation policy may have closed pairs, also some that have no route.
+    /// The server of a pair has confirmed a stanza: the first one of its route, or the first one after a failure.
+    RemoteReached { local: &'a str, remote: &'a str },
+    /// The federation policy may have opened or closed pairs, also some that have no route.
     FederationChanged,
     /// The session of a route has ended. That says nothing about the remote server.
     RouteEnded(SessionId),

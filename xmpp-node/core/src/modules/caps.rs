@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::remote::remote_clients;
+pub(super) use self::remote::{forget_remote_client, remote_clients};
 use self::verification::{has_hash, verification};
 use super::presence;
 use crate::jid::{BareJid, Jid};

@@ -18,7 +18,7 @@
 mod directed;
 mod state;
 
-pub(super) use self::directed::{directed_by, directed_to};
+pub(super) use self::directed::{directed_by, directed_to, forget_directed};
 pub(super) use self::state::Availability;
 use self::state::State;
 use super::{blocking, roster};
@@ -168,6 +168,30 @@ pub(super) fn renew(
         broadcast(cx, &client, &new);
         cx.change_session(THIS, session, |it| it.presence = Some(new.into()));
     }
+}
+
+/// Sends the presence of an available client to the chosen contacts, and probes them, as its initial presence did. Returns the number
+/// of stanzas.
+pub(super) fn exchange_again(
+    cx: &mut Effects<'_>,
+    (session, client): Client<'_>,
+    chosen: impl Fn(&str) -> bool,
+) -> usize {
+    let is_available = availability(cx, session).is_some();
+    let Some(user) = client.entity().filter(|_| is_available) else {
+        return 0;
+    };
+    let told = roster::contacts(cx, user, |jid, it| it.from && chosen(jid));
+    for contact in &told {
+        if let Some(presence) = stored(cx, (session, client), contact) {
+            send_to(cx, contact, &presence);
+        }
+    }
+    let probed = roster::contacts(cx, user, |jid, it| it.to && chosen(jid));
+    for contact in &probed {
+        probe(cx, contact, (session, client));
+    }
+    told.len() + probed.len()
 }
 
 /// Sends the presence of a user to a contact that may see it from now on.

@@ -61,6 +61,16 @@ impl RoutedStanza {
         }
     }
 
+    /// Whether this is the presence that a room sends an occupant about itself (XEP-0045, status code 110).
+    #[must_use]
+    pub fn is_self_presence(&self) -> bool {
+        self.kind == Kind::Presence
+            && self.child("x", ns::MUC_USER).is_some_and(|x| {
+                x.children()
+                    .any(|it| it.name == "status" && it.value("code").as_deref() == Some("110"))
+            })
+    }
+
     /// Whether a client that nobody looks at can get this stanza later (XEP-0352): it says only how
     /// somebody is, or in which state a chat is.
     #[must_use]

@@ -82,6 +82,13 @@ pub(in crate::modules) fn remote_clients<'a>(
     clients.map(move |(jid, it)| (jid, interests_of_key(router, it.held.as_deref())))
 }
 
+/// Forgets a client of a user's contact, as its unavailable presence would.
+pub(in crate::modules) fn forget_remote_client(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
+    if all(cx, user).is_some_and(|it| it.by_jid.contains_key(jid)) {
+        put(cx, user, jid, None);
+    }
+}
+
 /// Follows a presence from another server to a user.
 pub(super) fn see_presence(
     cx: &mut Effects<'_>,

@@ -34,6 +34,13 @@ pub(in crate::modules) fn directed_to<'a>(
     sessions.flat_map(move |it| directed_by(router, it, bare))
 }
 
+/// Forgets that a client has sent presence to a bare JID and its resources.
+pub(in crate::modules) fn forget_directed(cx: &mut Effects<'_>, session: SessionId, bare: &str) {
+    cx.change_session(THIS, session, |state| {
+        state.take_directed(|jid| jid.split('/').next() == Some(bare))
+    });
+}
+
 /// Records a directed presence, which is then routed like other stanzas.
 pub(super) fn record(
     cx: &mut Effects<'_>,

@@ -140,7 +140,12 @@ impl Router {
     }
 
     /// Removes what the remote server has confirmed.
-    pub(in crate::router) fn confirm_route(&mut self, id: SessionId, upto: u64, context: &Context) {
+    pub(in crate::router) fn confirm_route(
+        &mut self,
+        id: SessionId,
+        upto: u64,
+        context: &mut Context,
+    ) {
         if self.has_leases() {
             self.end_leases(id, upto);
         }
@@ -154,10 +159,17 @@ impl Router {
         self.ledger.delivered += gone.originals;
         self.release(&gone);
         self.routes.history.totals.sent += count;
-        if let Some(route) = self.route_mut(id) {
-            route.sent += count;
-            (route.used, route.reached) = (context.stamp, Some(context.stamp));
-            route.failure = None;
+        let Some(route) = self.route_mut(id) else {
+            return;
+        };
+        let is_first = route.failure.take().is_some() || route.sent == 0;
+        route.sent += count;
+        (route.used, route.reached) = (context.stamp, Some(context.stamp));
+        if let Some(local) = is_first.then(|| route.local.clone())
+            && let Some(remote) = self.jid_of(id)
+        {
+            let (local, remote) = (local.as_str(), remote.as_str());
+            self.emit(Event::RemoteReached { local, remote }, context);
         }
     }
 

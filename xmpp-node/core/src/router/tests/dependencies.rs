@@ -35,6 +35,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("presence", "blocking roster"),
     ("last_activity", "presence roster"),
     ("caps", "presence roster"),
+    ("remote_presence", "caps federation presence roster"),
     ("strangers", "blocking federation presence roster"),
     ("incarnation", "roster store"),
     ("offload", "store"),

@@ -218,3 +218,17 @@ fn the_strangers_of_one_domain_cannot_take_all_subscriptions() {
     assert_eq!(subscribe("u@sub.remote.test"), "resource-constraint");
     assert_eq!(subscribe("u@other.test"), "headline result");
 }
+
+#[test]
+fn a_contact_that_returns_after_a_block_gets_the_items_that_it_has_missed() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    announce(&mut place, FAR_PHONE, DEVICES);
+    block_domain(&mut place, REMOTE, true);
+    place.harness.wait(0);
+    publish(&mut place, DEVICES, "open", "1");
+    block_domain(&mut place, REMOTE, false);
+    place.harness.wait(0);
+    announce(&mut place, FAR_PHONE, DEVICES);
+    assert_eq!(notified(&mut place), [FAR_PHONE]);
+}
