@@ -220,6 +220,7 @@ async def test_remote_users_get_no_rooms_slots_or_relays(world: World) -> None:
     assert (await enter(bob, room, "bob")).get("type") is None
     async with changed(world, f"set --close-rooms {ann.site.rooms}", f"set --open-rooms {ann.site.rooms}"):
         await ann.presence_of(f"{room}/bob", "unavailable")
+        assert (await bob.presence_of(f"{room}/bob", "unavailable")).find(".//{*}status[@code='333']") is not None
         await talk(ann, bob)
 
 
@@ -227,12 +228,14 @@ async def test_a_blocked_domain_is_shut_out_at_once_and_keeps_its_contacts(world
     ann, bob, cat = await world.namesakes("ours", "prosody", "ejabberd")
     await befriend(ann, bob)
     async with changed(world, "block prosody.test", "unblock prosody.test"):
+        await ann.presence_of(bob.jid, "unavailable")
         for blocked in bob.jid, f"room@{bob.site.rooms}":
             assert condition(await ann.bounced(blocked)) == "not-allowed"
         assert await is_shut_out(bob, ann)
         assert [step["step"] for step in await trial(world, "prosody.test")] == ["policy"]
         await talk(ann, cat)
     assert await subscription(ann, bob.bare) == "both"
+    await ann.presence_of(bob.jid)
     await talk_again(ann, bob)
 
 

@@ -91,7 +91,11 @@ impl World {
         for (_, session, route) in self.router.routes() {
             let (local, remote) = (route.local.as_str(), session.name.as_str());
             let access = federation::access(&self.router, local, remote);
-            assert_ne!(access, Access::Closed, "a route from {local} to {remote}");
+            let is_closing = federation::is_closing(&self.router, local, remote);
+            assert!(
+                access != Access::Closed || is_closing,
+                "a route from {local} to {remote}"
+            );
             for item in session.queue.after(0) {
                 let text = String::from_utf8_lossy(&item.stanza.bytes);
                 let [from, to] = [item.stanza.from(), item.to()]
@@ -100,7 +104,11 @@ impl World {
                 let is_push =
                     item.stanza.kind == Kind::Iq && item.stanza.answerable && to.local().is_none();
                 assert!(
-                    access == Access::Full || is_push,
+                    match access {
+                        Access::Full => true,
+                        Access::Push => is_push,
+                        Access::Closed => item.stanza.is_self_presence(),
+                    },
                     "a stanza leaves against the policy: {text}"
                 );
             }

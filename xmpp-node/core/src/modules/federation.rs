@@ -8,16 +8,18 @@
 mod policy;
 mod settings;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 pub use self::policy::{
-    Access, access, is_blocked, is_enabled, local_domains, party_name, policy, refusal,
+    Access, access, is_blocked, is_closing, is_enabled, local_domains, party_name, policy, refusal,
 };
 pub(crate) use self::policy::{Denial, is_listed, registered_domain};
 pub use self::settings::{
     Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
-use crate::module::{Module, Stored};
+use crate::module::{Event, Module, Stored};
 use crate::router::{
     ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum, checksum_numbers,
 };
@@ -26,6 +28,8 @@ use crate::router::{
 pub(crate) struct Federation(());
 
 const THIS: Federation = Federation(());
+/// How long a room service is [closing](is_closing), in milliseconds.
+const CLOSING_TIME: u64 = 60_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {
@@ -34,6 +38,8 @@ pub(crate) struct State {
     checksum: u64,
     generation: u64,
     was_enabled: bool,
+    /// The room services that were just closed or removed, each with the time at which its routes end.
+    closing: BTreeMap<String, u64>,
 }
 
 /// Changes the settings. If one change is refused, none is made.
@@ -76,7 +82,11 @@ fn replace(cx: &mut Effects<'_>, new: Settings) {
     if new == *settings(cx) {
         return;
     }
+    let end = cx.now() + CLOSING_TIME;
     cx.change_state(THIS, |it| {
+        let closed = it.settings.services.difference(&new.services);
+        it.closing.extend(closed.map(|name| (name.clone(), end)));
+        it.closing.retain(|name, _| !new.services.contains(name));
         it.checksum = checksum(&new);
         it.generation += 1;
         it.was_enabled |= new.is_enabled();
@@ -93,7 +103,15 @@ impl Stored for State {
     fn checksum(&self) -> u64 {
         match self.generation {
             0 => 0,
-            _ => checksum_numbers([self.checksum, self.generation, self.was_enabled.into()]),
+            _ => checksum_numbers([
+                self.checksum,
+                self.generation,
+                self.was_enabled.into(),
+                self.closing
+                    .values()
+                    .map(checksum)
+                    .fold(0, u64::wrapping_add),
+            ]),
         }
     }
 }
@@ -119,6 +137,20 @@ impl Module for Federation {
             cx.end_restricted_routes(&had_full_access);
         }
         Ok(())
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        let now = cx.now();
+        if matches!(event, Event::Tick)
+            && Self::deadline(cx.state(THIS)).is_some_and(|it| it <= now)
+        {
+            cx.change_state(THIS, |it| it.closing.retain(|_, end| *end > now));
+            cx.apply_federation_policy();
+        }
+    }
+
+    fn deadline(state: &State) -> Option<u64> {
+        state.closing.values().min().copied()
     }
 
     fn digest_configuration(state: &State, digest: &mut Digest) {

@@ -180,7 +180,9 @@ impl Module for Muc {
                 }
             }
             Event::BridgeGone(domain) => {
-                departures::leave_rooms_together(cx, None, |_, it, _| it.domain() == domain);
+                departures::leave_rooms_together(cx, (None, None), |_, it, _| {
+                    it.domain() == domain
+                });
             }
             Event::RemoteGone { local, remote } => remote::remove_unreachable(cx, local, remote),
             Event::FederationChanged => remote::remove_shut_out(cx),

@@ -437,9 +437,9 @@ fn check_rooms(router: &Router) {
 
 /// Checks that the policy allows a route, and that all in its queue belongs to its pair.
 fn check_route(router: &Router, session: &Session, local: &str) {
-    use crate::modules::federation::{Access, access};
+    use crate::modules::federation::{Access, access, is_closing};
     let remote = session.name.as_str();
-    assert_ne!(access(router, local, remote), Access::Closed);
+    assert!(access(router, local, remote) != Access::Closed || is_closing(router, local, remote));
     for item in session.queue.items() {
         let ends = [item.stanza.from(), item.to()].map(Option::unwrap_or_default);
         assert_eq!(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Mode, Policy, settings};
+use super::{Mode, Policy, THIS, settings};
 use crate::error::StanzaCondition;
 use crate::module::{Fact, Module};
 use crate::router::{Router, first};
@@ -70,6 +70,14 @@ pub fn access(router: &Router, local: &str, remote: &str) -> Access {
         Mode::Push => Access::Push,
         Mode::List | Mode::Off => Access::Closed,
     }
+}
+
+/// Whether a room service that was just closed may still tell the occupants at a remote domain that they have left. Nothing else
+/// passes, and the domain above the service must still federate with that server.
+#[must_use]
+pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
+    router.state(THIS).closing.contains_key(local)
+        && access(router, router.domain_above(local), remote) == Access::Full
 }
 
 /// The error and its text for an ordinary stanza of a pair; `None` if the pair has [`Access::Full`].

@@ -33,6 +33,8 @@ pub(super) struct Departure {
     pub(super) code: Option<u16>,
     pub(super) actor: String,
     pub(super) reason: String,
+    /// What the occupant itself gets in place of `reason`.
+    pub(super) own_reason: Option<String>,
     /// The presence by which it leaves.
     pub(super) said: Option<RoutedStanza>,
     /// Whether its session is over, so that it need not be told.
@@ -69,11 +71,12 @@ pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Rou
     }
 }
 
-/// Addresses that cannot be told leave the rooms that `is_chosen` accepts for them: those of a bridge whose last session is over, or
-/// of another server. All clients of a nick must be chosen alike.
+/// Addresses leave the rooms that `is_chosen` accepts for them: those of a bridge whose last session is over, or of another server.
+/// All clients of a nick must be chosen alike. They are told only if there is a `reason`. Others do not get that, because it would
+/// reveal who is at another server.
 pub(super) fn leave_rooms_together(
     cx: &mut Effects<'_>,
-    code: Option<u16>,
+    (code, reason): (Option<u16>, Option<&str>),
     is_chosen: impl Fn(&Router, &Jid, BareJid<'_>) -> bool,
 ) {
     let mut leaving: BTreeMap<(&str, &str), (Jid, Vec<Departure>)> = BTreeMap::new();
@@ -85,7 +88,8 @@ pub(super) fn leave_rooms_together(
         together.push(Departure {
             nick: nick.clone(),
             code,
-            over: true,
+            own_reason: reason.map(str::to_owned),
+            over: reason.is_none(),
             ..Departure::default()
         });
     }
@@ -189,11 +193,11 @@ fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<
     if !departure.over {
         let sees = find_room(cx, room);
         let sees = sees.is_some_and(|room| room.shows_addresses_to(occupant.role));
-        send_final_to_all(
-            cx,
-            occupant,
-            &notice.seen(sees || sees_own_address(cx), true),
-        );
+        let own = Notice {
+            reason: departure.own_reason.as_deref().unwrap_or(notice.reason),
+            ..notice
+        };
+        send_final_to_all(cx, occupant, &own.seen(sees || sees_own_address(cx), true));
     }
     if must_defer(cx) {
         if occupant.shown && !stays {

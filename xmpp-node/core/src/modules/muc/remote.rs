@@ -38,15 +38,16 @@ pub(super) fn is_shut_out(router: &Router, service: &str, address: &Jid) -> bool
 /// Removes the occupants of a server that cannot be reached from one room service, or from any.
 pub(super) fn remove_unreachable(cx: &mut Effects<'_>, service: Option<&str>, remote: &str) {
     if service.is_none_or(|it| cx.state(THIS).serves(it)) {
-        leave_rooms_together(cx, Some(333), |_, address, room| {
+        leave_rooms_together(cx, (Some(333), None), |_, address, room| {
             address.domain() == remote && service.is_none_or(|it| it == room.domain())
         });
     }
 }
 
-/// Removes the occupants that the policy no longer admits.
+/// Removes the occupants that the policy no longer admits. They are told while their service is [closing](federation::is_closing).
 pub(super) fn remove_shut_out(cx: &mut Effects<'_>) {
-    leave_rooms_together(cx, Some(333), |router, address, room| {
+    let reason = "This room is now closed to your server";
+    leave_rooms_together(cx, (Some(333), Some(reason)), |router, address, room| {
         is_shut_out(router, room.domain(), address)
     });
 }

@@ -48,7 +48,7 @@ impl Router {
         let from = stanza.from().unwrap_or_default();
         let (local, remote) = (domain_of(&from), domain_of(to));
         if let Some(denial) = federation::refusal(self, local, remote)
-            && !(is_push_request(stanza) && federation::access(self, local, remote) == Access::Push)
+            && !is_exempt(self, (local, remote), stanza)
         {
             return Err(denial);
         }
@@ -158,6 +158,19 @@ impl Effects<'_> {
         self.router.ledger.replies += u64::from(fits);
         fits
     }
+}
+
+/// Whether a stanza may be sent although its pair lacks [`Access::Full`].
+fn is_exempt(router: &Router, (local, remote): (&str, &str), stanza: &RoutedStanza) -> bool {
+    if is_push_request(stanza) {
+        return federation::access(router, local, remote) == Access::Push;
+    }
+    federation::is_closing(router, local, remote) && is_removal(stanza)
+}
+
+/// Whether a stanza tells an occupant that it has left its room.
+pub(super) fn is_removal(stanza: &RoutedStanza) -> bool {
+    stanza.is_self_presence() && stanza.stanza_type().as_deref() == Some("unavailable")
 }
 
 /// Whether a stanza may be sent with [`Access::Push`].

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::MINUTE;
-use super::sending::{is_push_request, is_status};
+use super::sending::{is_push_request, is_removal, is_status};
 use crate::error::StanzaCondition;
 use crate::module::Event;
 use crate::modules::federation::{self, Access};
@@ -154,14 +154,15 @@ impl Effects<'_> {
     /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and nodes.
     pub(crate) fn apply_federation_policy(&mut self) {
         let (router, context) = (&mut *self.router, &mut *self.context);
-        let routes: Vec<(SessionId, Access)> = router
+        let routes: Vec<(SessionId, Access, bool)> = router
             .routes()
             .map(|(id, session, route)| {
-                let access = federation::access(router, &route.local, session.name.as_str());
-                (id, access)
+                let (local, remote) = (route.local.as_str(), session.name.as_str());
+                let access = federation::access(router, local, remote);
+                (id, access, federation::is_closing(router, local, remote))
             })
             .collect();
-        for (id, access) in routes {
+        for (id, access, is_closing) in routes {
             // The change may have removed the cause of a failure.
             if let Some(route) = router.route_mut(id) {
                 route.retry_soon();
@@ -169,14 +170,17 @@ impl Effects<'_> {
             if access == Access::Full {
                 continue;
             }
-            let is_denied = |_, it: &Item| access == Access::Closed || !is_push_request(&it.stanza);
+            let is_denied = |_, it: &Item| match access {
+                Access::Closed => !(is_closing && is_removal(&it.stanza)),
+                Access::Push | Access::Full => !is_push_request(&it.stanza),
+            };
             let items = router.take_routed(id, is_denied, context);
             let error = (
                 StanzaCondition::NotAllowed,
                 "the federation policy of this server has changed",
             );
             router.return_routed(id, &items, error, context);
-            if access == Access::Closed {
+            if access == Access::Closed && !is_closing {
                 router.end_route(id, context);
             }
         }

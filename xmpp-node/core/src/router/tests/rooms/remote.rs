@@ -2,6 +2,8 @@
 //!
 //! Length: all tests share the methods that act as those servers.
 
+mod closing;
+
 use super::*;
 use crate::modules::archive;
 use crate::modules::federation::Change;

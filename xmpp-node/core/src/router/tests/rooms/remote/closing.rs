@@ -1,0 +1,58 @@
+//! What remote occupants are told when their room service is closed to them.
+
+use super::*;
+use crate::modules::federation::Mode;
+
+#[test]
+fn each_client_gets_its_last_presence_and_nothing_else_passes() {
+    let mut place = Place::with_remote(&[EVE, LAPTOP, ZOE]);
+    place.chat("ann", "queued");
+    place.set_open(false);
+    assert_eq!(place.nicks(), ["ann"]);
+    let router = &place.harness.router;
+    assert_eq!(restored(&snapshot(router)).expect("whole"), *router);
+    assert_eq!(
+        router.admits_remote(ROOMS, REMOTE),
+        Err(Inadmissible::Closed)
+    );
+    place.arrive(MAX);
+    // An unrelated change keeps the queue.
+    let block = Change::Block("spam.test".to_owned(), true);
+    place.harness.change_federation(vec![block]);
+
+    let last = format!("-eve none none {LAPTOP} 'This room is now closed to your server' 110 333");
+    assert_eq!(
+        place.routed(REMOTE),
+        [LAPTOP, EVE].map(|to| format!("{to} {last}"))
+    );
+    assert_eq!(place.harness.routed(ROOMS, "other.test").len(), 1);
+    place.harness.wait(60);
+    assert_eq!(place.harness.router.route_count(), 0);
+    assert_eq!(place.harness.router.deadline(), None);
+}
+
+#[test]
+fn the_occupants_of_a_removed_service_are_told_of_its_shutdown() {
+    let mut place = Place::with_remote(&[EVE]);
+    let remove = crate::modules::muc::Command::RemoveService(ROOMS.to_owned());
+    place.harness.propose(1, &remove.into());
+    let sent = place.routed(REMOTE);
+    assert!(
+        matches!(&sent[..], [only] if only.contains("-eve") && only.contains(" 332")),
+        "{sent:?}"
+    );
+}
+
+#[test]
+fn a_server_with_which_the_domain_does_not_federate_gets_nothing() {
+    for change in [
+        Change::Block(REMOTE.to_owned(), true),
+        Change::Mode(DOMAIN.to_owned(), Mode::List),
+        Change::Mode(DOMAIN.to_owned(), Mode::Off),
+    ] {
+        let mut place = Place::with_remote(&[EVE]);
+        place.set_open(false);
+        place.harness.change_federation(vec![change]);
+        assert_eq!(place.harness.router.route_count(), 0);
+    }
+}
