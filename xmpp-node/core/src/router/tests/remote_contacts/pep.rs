@@ -6,7 +6,7 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::*;
 use crate::modules::caps::Capabilities;
-use crate::modules::store::Model;
+use crate::modules::store::{self, Model};
 
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 const DEVICES: &str = "urn:xmpp:omemo:2:devices";
@@ -231,4 +231,71 @@ fn a_contact_that_returns_after_a_block_gets_the_items_that_it_has_missed() {
     place.harness.wait(0);
     announce(&mut place, FAR_PHONE, DEVICES);
     assert_eq!(notified(&mut place), [FAR_PHONE]);
+}
+
+#[test]
+fn the_clients_of_contacts_count_towards_the_share_of_their_user() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    place.harness.set_module_budget("caps", Some(4000));
+    let asked: Vec<bool> = (0..6)
+        .map(|it| announce(&mut place, &format!("{FAR}/{it}"), &format!("n{it}")))
+        .collect();
+    assert_eq!(asked, [true, true, true, false, false, false]);
+    assert!(caps_bytes(&place) < 2000, "most of the budget is free");
+    receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
+    assert!(announce(&mut place, FAR_PHONE, "n"));
+}
+
+#[test]
+fn remote_clients_leave_a_quarter_of_the_capabilities_to_local_ones() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    // The table remembers this interest, and nobody is charged for it.
+    announce(&mut place, FAR_PHONE, &"n".repeat(3000));
+    receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
+    let before = caps_bytes(&place);
+    place.harness.set_module_budget("caps", Some(4000));
+    assert!(!announce(&mut place, FAR_PHONE, "n"));
+    assert_eq!(caps_bytes(&place), before);
+    place.harness.set_module_budget("caps", Some(5000));
+    assert!(announce(&mut place, FAR_PHONE, "n"));
+}
+
+fn caps_bytes(place: &Place) -> u64 {
+    Capabilities::entry(&place.harness.router.modules).used
+}
+
+#[test]
+fn a_remote_domain_with_its_subdomains_and_all_of_them_have_shares_of_the_lookups() {
+    let mut place = with_pep();
+    publish(&mut place, "bundle", "open", &"k".repeat(4096));
+    let items = format!("<pubsub xmlns='{PUBSUB}'><items node='bundle'/></pubsub>");
+    let waiting = |place: &Place| store::journal(&place.harness.router).lookups().count();
+    // 40 requests, which take 1/28 of the space. Returns how many wait, and the errors.
+    let flood = |place: &mut Place, remote: &str| {
+        let (id, before) = ("i".repeat(7000), waiting(place));
+        let request = format!("<iq from='{remote}' to='{ANN}' type='get' id='{id}'>{items}</iq>");
+        let requests = [request.as_str(); 40];
+        place.harness.receive_on(1, (DOMAIN, remote), &requests);
+        let errors = place.harness.take_routed(DOMAIN, remote).concat();
+        (waiting(place) - before, errors)
+    };
+    let fill = |place: &mut Place, pattern: &str, who: &str| {
+        let rounds = (0..28).position(|it| {
+            let (_, errors) = flood(place, &pattern.replace('#', &it.to_string()));
+            errors.contains(&format!("{who} in the budget `lookups`"))
+        });
+        rounds.expect(who)
+    };
+    let rounds = fill(&mut place, "s#.spam.test", "one remote domain");
+    assert!((9..=11).contains(&rounds), "{rounds}");
+    assert_eq!(flood(&mut place, "new.spam.test").0, 0);
+    let rounds = fill(&mut place, "other#.test", "all remote domains");
+    assert!((3..=6).contains(&rounds), "{rounds}");
+    assert_eq!(flood(&mut place, REMOTE).0, 0);
+
+    let before = waiting(&place);
+    place.ask("bob", "get", ANN, &items);
+    assert_eq!(waiting(&place), before + 1, "local users still get answers");
 }

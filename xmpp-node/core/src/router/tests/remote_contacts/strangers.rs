@@ -220,3 +220,48 @@ fn one_reporter_displaces_only_its_own_reports() {
     let all: Vec<&str> = all.collect();
     assert_eq!((all.len(), &all[..2]), (51, &[EVE, "u2@remote.test"][..]));
 }
+
+#[test]
+fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fifty() {
+    let mut place = Place::new();
+    report(&mut place, "bob", EVE, "");
+    let item =
+        |it| format!("<item jid='s{it}@{REMOTE}'><report xmlns='urn:xmpp:reporting:1'/></item>");
+    let items = (0..51).map(item).collect::<Vec<_>>().concat();
+    for number in 0..20 {
+        let oldest = reports(&place.harness.router).next().expect("a report").1;
+        assert_eq!(oldest.reported.as_str(), EVE);
+        let (name, session) = (format!("u{number}"), 100 + number);
+        let put = Command::PutUser {
+            name: &name,
+            expected: 0,
+            sealed: b"sealed",
+            most: 99,
+        };
+        place.harness.propose(1, &put);
+        let bind = Command::BindResource {
+            session: id(session),
+            username: &name,
+            generation: 1,
+            resource: "r",
+            on_conflict: OnConflict::Replace,
+            most: 9,
+        };
+        let stream = place.harness.propose(2, &bind);
+        let request = format!(
+            "<iq from='{name}@{DOMAIN}/r' to='{name}@{DOMAIN}' type='set' id='b'><block xmlns='{}'>{items}</block></iq>",
+            ns::BLOCKING
+        );
+        place.harness.send(2, session, stream, &[&request]);
+    }
+    let all: Vec<_> = reports(&place.harness.router).map(|(_, it)| it).collect();
+    assert_eq!(all.len(), spam_reports::MAX_REPORTS);
+    let ends = [all[0], all[999]].map(|it| format!("{} {}", it.reporter, it.reported));
+    assert_eq!(
+        ends,
+        [
+            "u0@example.test s0@remote.test",
+            "u19@example.test s49@remote.test"
+        ]
+    );
+}

@@ -3,6 +3,7 @@
 //! Length: all tests share the methods that act as those servers.
 
 mod closing;
+mod moderation;
 
 use super::*;
 use crate::modules::archive;

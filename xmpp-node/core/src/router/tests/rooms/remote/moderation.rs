@@ -1,0 +1,137 @@
+//! Moderation by and of remote occupants.
+
+use super::*;
+
+const RESULT: &str = "type='result'";
+const ERROR: &str = "type='error'";
+
+impl Place {
+    fn administrate_from(&mut self, client: &str, item: &str) -> String {
+        let query = format!("<query xmlns='{}'>{item}</query>", ns::MUC_ADMIN);
+        self.ask_from(client, "set", ROOM, &query)
+    }
+
+    fn chat_from(&mut self, client: &str, body: &str) {
+        let rest = format!("to='{ROOM}' type='groupchat'><body>{body}</body>");
+        self.receive(client, "message", &rest);
+    }
+}
+
+fn role(nick: &str, role: &str) -> String {
+    format!("<item nick='{nick}' role='{role}'/>")
+}
+
+fn affiliation(jid: &str, affiliation: &str) -> String {
+    format!("<item jid='{jid}' affiliation='{affiliation}'/>")
+}
+
+#[test]
+fn a_remote_occupant_loses_its_voice_is_kicked_and_is_banned_with_all_its_clients() {
+    let mut place = Place::with_remote(&[EVE, LAPTOP]);
+    assert_eq!(place.administrate("ann", &role("eve", "visitor")), "");
+    place.routed(REMOTE);
+    place.chat_from(EVE, "muted");
+    assert_eq!(place.routed(REMOTE), [format!("{EVE} room!forbidden")]);
+    assert!(place.heard("ann").is_empty());
+
+    for (item, code, may_return) in [
+        (role("eve", "none"), "110 307", true),
+        (affiliation("eve@remote.test", "outcast"), "110 301", false),
+    ] {
+        assert_eq!(place.administrate("ann", &item), "");
+        let sent = place.routed(REMOTE);
+        for client in [EVE, LAPTOP] {
+            let start = format!("{client} -eve");
+            let is_told = |it: &String| it.starts_with(&start) && it.ends_with(code);
+            assert!(sent.iter().any(is_told), "{sent:?}");
+        }
+        assert_eq!(place.nicks(), ["ann"]);
+        assert_eq!([EVE, LAPTOP].map(|it| place.admits(it)), [may_return; 2]);
+    }
+    assert!(place.admits("eve@other.test/r"), "the ban names one server");
+}
+
+#[test]
+fn a_remote_occupant_moderates_only_as_far_as_its_own_role_and_affiliation_allow() {
+    let mut place = Place::with_remote(&[EVE, ZOE]);
+    place.enter("bob");
+    let (kick, ban) = (
+        role("bob", "none"),
+        affiliation("bob@example.test", "outcast"),
+    );
+    assert!(place.administrate_from(EVE, &kick).contains(ERROR));
+    assert_eq!(place.administrate("ann", &role("eve", "moderator")), "");
+    for (client, item) in [
+        ("eve@other.test/phone", &kick),
+        (LAPTOP, &kick),
+        (EVE, &role("ann", "none")),
+        (EVE, &ban),
+    ] {
+        let answer = place.administrate_from(client, item);
+        assert!(answer.contains(ERROR), "{client} {item}: {answer}");
+    }
+    assert_eq!(place.nicks(), ["ann", "bob", "eve", "zoe"]);
+
+    place.forget();
+    for item in [kick, role("zoe", "none")] {
+        assert!(place.administrate_from(EVE, &item).contains(RESULT));
+    }
+    assert!(place.texts("bob").contains("<actor nick='eve'/>"));
+    assert!(place.heard("bob")[0].ends_with("110 307"));
+    let last = place.routed("other.test").pop().expect("a stanza");
+    assert!(last.ends_with("110 307"), "{last}");
+
+    place.administrate("ann", &affiliation("eve@remote.test", "admin"));
+    assert!(place.administrate_from(EVE, &ban).contains(RESULT));
+    place.enter("bob");
+    assert_eq!(place.nicks(), ["ann", "eve"]);
+}
+
+#[test]
+fn xep_0425_messages_are_retracted_by_and_of_remote_occupants() {
+    let (mut place, mut model) = (Place::with_remote(&[EVE, ZOE]), Model::default());
+    place.harness.start_store();
+    let settings = archive::Settings {
+        is_on: true,
+        ..archive::Settings::default()
+    };
+    let set = archive::Command::Set(settings);
+    place.harness.propose(1, &set.into());
+    let mut request_for = |body: &str| {
+        place.chat_from(ZOE, body);
+        let text = place.texts("ann");
+        place.forget();
+        let start = format!("<stanza-id xmlns='{}' id='", ns::STANZA_ID);
+        let (_, rest) = text.split_once(&start).expect("an id");
+        let (id, _) = rest.split_once('\'').expect("a quote");
+        let (moderate, retract) = (ns::MODERATE[1], ns::RETRACT[1]);
+        format!("<moderate xmlns='{moderate}' id='{id}'><retract xmlns='{retract}'/></moderate>")
+    };
+    let [first, second] = ["spam-1", "spam-2"].map(&mut request_for);
+    request_for("harmless");
+    let refused = place.ask_from(EVE, "set", ROOM, &first);
+    assert!(refused.contains("<forbidden"), "{refused}");
+
+    place.administrate("ann", &role("eve", "moderator"));
+    place.ask_from(EVE, "set", ROOM, &first);
+    place.ask("ann", "set", ROOM, &second);
+    place.harness.serve_store(&mut model);
+    assert!(
+        place
+            .harness
+            .routed(ROOMS, REMOTE)
+            .concat()
+            .contains(RESULT)
+    );
+    let author = place.harness.routed(ROOMS, "other.test").concat();
+    for told in [author, place.texts("ann")] {
+        for nick in ["eve", "ann"] {
+            let by = format!("<moderated xmlns='{}' by='{ROOM}/{nick}'", ns::MODERATE[1]);
+            assert!(told.contains(&by), "{told}");
+        }
+    }
+    place.enter("bob");
+    place.harness.serve_store(&mut model);
+    let history = place.texts("bob");
+    assert!(history.contains("harmless") && !history.contains("spam-"));
+}
