@@ -4,6 +4,7 @@ import json
 import socket
 import tarfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -52,6 +53,11 @@ def test_success_means_that_all_members_have_opened_or_closed_their_ports(harnes
                 for name in (DOMAIN, f"conference.{DOMAIN}")
                 for member in cluster.nodes
             }
+        edits = [f"federation set --mode open --allow r{it}.test --allow-network 10.{it}.0.0/16" for it in range(6)]
+        with ThreadPoolExecutor(len(edits)) as pool:
+            list(pool.map(xmpp, cluster.nodes * 2, edits))
+        settings = first.xmpp("federation", "show")["settings"]
+        assert len(settings["domains"][DOMAIN]["allow"]) == len(settings["allowed_networks"]) == len(edits), "concurrent edits add up"
         assert xmpp(third, "federation disable").startswith("Success") and not any(map(is_open, cluster.nodes))
 
         with socket.create_server((third.address, cluster.port + STARTTLS)):
@@ -94,6 +100,11 @@ def test_a_change_keeps_the_other_settings_and_an_error_changes_nothing(node: No
         assert cause in xmpp(node, f"federation {line}", code=code), line
     status, error = node.exchange("block_domains", {"domains": ["c.test", "ann@c.test"]})
     assert status == 400 and error["message"].startswith("domains: ")
+    status, error = node.exchange("change_federation", {"domains": {DOMAIN: {"expected_mode": "off", "mode": "open"}}})
+    assert status == 409 and error["message"].startswith("expected_mode: ")
+    assert node.exchange("change_federation", {"domains": {DOMAIN: {"allow": ["b.test"]}}})[0] == 200
+    outdated = node.xmpp("acme", "show")["settings"]
+    assert [node.exchange("set_acme", outdated)[0] for _ in range(2)] == [200, 409]
     shown = node.xmpp("federation", "show")
     assert (shown["settings"], shown["blocked_domains"]) == (expected, 0)
     assert 'request="change_federation" caller=socket' in node.log.read_text()

@@ -10,7 +10,7 @@ use xmpp_demo::pki::Pki;
 use xmpp_demo::site::{DOMAIN, Site};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
-    Certificate, Domain, FederationChange, FederationMode, FederationPolicy, RemoteAddress,
+    Certificate, Domain, FederationChange, FederationMode, FederationPolicyChange, RemoteAddress,
     Request, Secret,
 };
 
@@ -114,10 +114,10 @@ async fn add_domain(lab: &Lab, name: &str, users: usize) -> Result<()> {
 }
 
 async fn federate(lab: &Lab, domain: &str, other: &Lab, remote: &str) -> Result<()> {
-    let policy = FederationPolicy {
-        mode: FederationMode::List,
+    let policy = FederationPolicyChange {
+        mode: Some(FederationMode::List),
         allow: [remote.to_owned()].into(),
-        ..FederationPolicy::default()
+        ..FederationPolicyChange::default()
     };
     let site = &other.cluster.sites()[0];
     let address = RemoteAddress {

@@ -108,7 +108,7 @@ impl Remote {
             let changes = federation::Command(vec![
                 Change::Mode(domain.to_owned(), Mode::Open),
                 Change::Authorities(world.authority()),
-                Change::Networks(vec!["10.0.0.0/8".to_owned()]),
+                Change::Network("10.0.0.0/8".to_owned(), true),
             ]);
             host.run(async move {
                 if domain == REMOTE {

@@ -28,6 +28,9 @@ pub struct Acme {
     /// The names that get no certificate, at most 100.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exclude: Vec<String>,
+    /// How often the settings were stored. If `set_acme` has this field, it fails with `conflict` unless the number is current.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub generation: Option<u64>,
 }
 
 impl Default for Acme {
@@ -41,6 +44,7 @@ impl Default for Acme {
             port: 80,
             skip_check: false,
             exclude: Vec::new(),
+            generation: None,
         }
     }
 }

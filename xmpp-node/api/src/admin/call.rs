@@ -596,7 +596,7 @@ declare::requests! {
     /// Changes federation settings atomically. Members open or close their ports shortly afterwards. Requires level 6.
     "change_federation" ChangeFederation(body: Box<FederationChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [],
-        change: [audit::list(body.domains.iter().map(|(name, it)| format!("{name}={}", it.mode.name())))];
+        change: [audit::list(body.domains.iter().map(|(name, it)| it.mode.map_or_else(|| name.clone(), |mode| format!("{name}={}", mode.name()))))];
     /// Blocks remote domains and their subdomains. Requires level 6.
     "block_domains" BlockDomains {
         /// The domains, 1 to 200.

@@ -90,9 +90,9 @@ pub struct RemoteAddress {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct FederationChange {
-    /// The new policy of each of these local domains.
+    /// The change of the policy of each of these local domains.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub domains: BTreeMap<String, FederationPolicy>,
+    pub domains: BTreeMap<String, FederationPolicyChange>,
     /// Whether remote users may use each of these room services.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub room_services: BTreeMap<String, bool>,
@@ -110,6 +110,44 @@ pub struct FederationChange {
     pub addresses: BTreeMap<String, Option<RemoteAddress>>,
 }
 
+/// A change of one domain's policy. Omitted fields and entries are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct FederationPolicyChange {
+    /// If set, the whole request fails with `conflict` unless the domain has this mode.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected_mode: Option<FederationMode>,
+    /// The new mode.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mode: Option<FederationMode>,
+    /// The remote domains to add to the allow list.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub allow: BTreeSet<String>,
+    /// The remote domains to remove from the allow list, even if `allow` names them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub disallow: BTreeSet<String>,
+    /// Whether the mode `list` also allows push notifications through any app server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub push: Option<bool>,
+    /// Whether messages from remote users who are not contacts are rejected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reject_strangers: Option<bool>,
+}
+
+impl FederationPolicy {
+    fn change_to(&self, wanted: &Self) -> FederationPolicyChange {
+        FederationPolicyChange {
+            expected_mode: None,
+            mode: Some(wanted.mode).filter(|it| *it != self.mode),
+            allow: &wanted.allow - &self.allow,
+            disallow: &self.allow - &wanted.allow,
+            push: Some(wanted.push).filter(|it| *it != self.push),
+            reject_strangers: Some(wanted.reject_strangers)
+                .filter(|it| *it != self.reject_strangers),
+        }
+    }
+}
+
 impl Federation {
     /// The change that turns these settings into `wanted`. It equals the default if nothing differs.
     #[must_use]
@@ -124,7 +162,7 @@ impl Federation {
         FederationChange {
             domains: domains
                 .filter(|it| policy(self, it) != policy(wanted, it))
-                .map(|it| (it.clone(), policy(wanted, it)))
+                .map(|it| (it.clone(), policy(self, it).change_to(&policy(wanted, it))))
                 .collect(),
             room_services: toggled(&self.room_services, &wanted.room_services),
             bridges: toggled(&self.bridges, &wanted.bridges),
@@ -275,13 +313,13 @@ mod tests {
     fn a_change_names_only_what_differs() {
         let settings = |json| from_value::<Federation>(json).expect("settings");
         let old = settings(json!({
-            "domains": {"a.test": {"mode": "open"}, "b.test": {"mode": "push"}},
+            "domains": {"a.test": {"mode": "open", "allow": ["x.test", "y.test"]}, "b.test": {"mode": "push"}},
             "room_services": ["rooms.a.test"],
             "ca": "PEM",
             "addresses": {"x.test": {"address": "192.0.2.1:5269"}},
         }));
         let new = settings(json!({
-            "domains": {"a.test": {"mode": "open"}, "c.test": {"mode": "off"}},
+            "domains": {"a.test": {"mode": "open", "allow": ["y.test", "z.test"], "push": true}, "c.test": {"mode": "off"}},
             "bridges": ["cb.a.test"],
             "ca": "PEM",
         }));
@@ -289,7 +327,7 @@ mod tests {
         assert_eq!(
             to_value(old.change_to(&new)).expect("plain data"),
             json!({
-                "domains": {"b.test": {"mode": "off"}},
+                "domains": {"a.test": {"allow": ["z.test"], "disallow": ["x.test"], "push": true}, "b.test": {"mode": "off"}},
                 "room_services": {"rooms.a.test": false},
                 "bridges": {"cb.a.test": true},
                 "addresses": {"x.test": null},

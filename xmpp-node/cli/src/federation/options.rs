@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
-    Federation, FederationChange, FederationMode, FederationPolicy, FederationState, RemoteAddress,
-    Request,
+    Federation, FederationChange, FederationMode, FederationPolicy, FederationPolicyChange,
+    FederationState, RemoteAddress, Request,
 };
 use xmpp_node_api::config::Network;
 
@@ -115,7 +115,7 @@ impl Options {
                 ));
             }
             let mode = before.former_modes.get(name).copied().unwrap_or(old.mode);
-            let policy = self.policy(name, FederationPolicy { mode, ..old })?;
+            let policy = self.policy(name, &old, mode)?;
             domains.insert(name.clone(), policy);
         }
         let ca = match &self.ca_file {
@@ -136,13 +136,15 @@ impl Options {
         })
     }
 
+    /// `last` is the current mode, or the one before the domain was disabled.
     fn policy(
         &self,
         name: &str,
-        mut policy: FederationPolicy,
-    ) -> Result<FederationPolicy, Failure> {
-        let had_list = !policy.allow.is_empty();
-        if let Some(unknown) = self.disallow.iter().find(|it| !policy.allow.contains(*it)) {
+        old: &FederationPolicy,
+        last: FederationMode,
+    ) -> Result<FederationPolicyChange, Failure> {
+        let had_list = !old.allow.is_empty();
+        if let Some(unknown) = self.disallow.iter().find(|it| !old.allow.contains(*it)) {
             return Err(Failure::refused(
                 format!("--disallow: {unknown} is not in the allow list of {name}"),
                 format!(
@@ -150,11 +152,7 @@ impl Options {
                 ),
             ));
         }
-        policy.allow.extend(self.allow.iter().cloned());
-        policy.allow.retain(|it| !self.disallow.contains(it));
-        policy.push = self.push.unwrap_or(policy.push);
-        policy.reject_strangers = self.reject_strangers.unwrap_or(policy.reject_strangers);
-        policy.mode = match (self.mode, policy.mode) {
+        let mode = match (self.mode, last) {
             (Some(Mode::Push), _) => FederationMode::Push,
             (Some(Mode::List), _) => FederationMode::List,
             (Some(Mode::Open), _) => FederationMode::Open,
@@ -167,13 +165,21 @@ impl Options {
         // In the mode open, the list only lifts a quota. Nobody must believe that it restricts anything.
         let names_domains = !self.allow.is_empty() || !self.disallow.is_empty();
         let lists = names_domains && !matches!(self.mode, Some(Mode::Open));
-        if (lists || self.push == Some(true)) && policy.mode != FederationMode::List {
+        if (lists || self.push == Some(true)) && mode != FederationMode::List {
             return Err(Failure::Misuse {
-                message: format!("--allow, --disallow and --push do not change who can be reached in the mode {}", policy.mode.name()),
+                message: format!("--allow, --disallow and --push do not change who can be reached in the mode {}", mode.name()),
                 fix: "add `--mode list`; for push notifications only, use `--mode push`; to exempt a domain from the daily quota, use `--mode open --allow`".to_owned(),
             });
         }
-        Ok(policy)
+        Ok(FederationPolicyChange {
+            // The new mode and the checks depend on it.
+            expected_mode: Some(old.mode),
+            mode: Some(mode),
+            allow: self.allow.iter().cloned().collect(),
+            disallow: self.disallow.iter().cloned().collect(),
+            push: self.push,
+            reject_strangers: self.reject_strangers,
+        })
     }
 
     /// The request for `--abuse-address`. An email address may lack its scheme.
@@ -193,18 +199,15 @@ impl Options {
 /// The change that disables `domains`, or all domains if none is named.
 pub(super) fn disabled(before: &Federation, domains: &[String]) -> FederationChange {
     let all = before.domains.keys().filter(|_| domains.is_empty());
-    let off = |name: &String| {
-        let old = before.domains.get(name).cloned().unwrap_or_default();
-        (
-            name.clone(),
-            FederationPolicy {
-                mode: FederationMode::Off,
-                ..old
-            },
-        )
+    let off = FederationPolicyChange {
+        mode: Some(FederationMode::Off),
+        ..FederationPolicyChange::default()
     };
     FederationChange {
-        domains: all.chain(domains).map(off).collect(),
+        domains: all
+            .chain(domains)
+            .map(|it| (it.clone(), off.clone()))
+            .collect(),
         ..FederationChange::default()
     }
 }
@@ -275,22 +278,30 @@ mod tests {
     fn options_change_only_what_they_name() {
         let listed = json!({"mode": "list", "allow": ["b.test"], "reject_strangers": true});
         for (line, before, expected) in [
-            ("enable", json!({}), json!({"mode": "open"})),
-            ("enable", json!({"mode": "push"}), json!({"mode": "push"})),
+            (
+                "enable",
+                json!({}),
+                json!({"expected_mode": "off", "mode": "open"}),
+            ),
+            (
+                "enable",
+                json!({"mode": "push"}),
+                json!({"expected_mode": "push", "mode": "push"}),
+            ),
             (
                 "enable --allow B.test",
                 json!({}),
-                json!({"mode": "list", "allow": ["b.test"]}),
+                json!({"expected_mode": "off", "mode": "list", "allow": ["b.test"]}),
             ),
             (
                 "enable",
                 json!({"allow": ["b.test"], "reject_strangers": true}),
-                listed.clone(),
+                json!({"expected_mode": "off", "mode": "list"}),
             ),
             (
                 "set --allow c.test --disallow b.test --reject-strangers=false",
                 listed.clone(),
-                json!({"mode": "list", "allow": ["c.test"]}),
+                json!({"expected_mode": "list", "mode": "list", "allow": ["c.test"], "disallow": ["b.test"], "reject_strangers": false}),
             ),
         ] {
             assert_eq!(
@@ -313,7 +324,7 @@ mod tests {
     fn a_disabled_domain_gets_its_last_mode_back() {
         assert_eq!(
             change("enable push.test", json!({})).expect("valid"),
-            json!({"domains": {"push.test": {"mode": "push"}}})
+            json!({"domains": {"push.test": {"expected_mode": "off", "mode": "push"}}})
         );
     }
 

@@ -131,6 +131,8 @@ pub enum Command {
         settings: Box<Settings>,
         /// A new [`State::account_key`], which is used only if the directory changes.
         account_key: Vec<u8>,
+        /// If set, the command is refused unless this is the current [`State::generation`].
+        expected: Option<u64>,
     },
     /// Replaces or removes a record.
     Update {
@@ -171,7 +173,11 @@ impl State {
             Command::Configure {
                 settings,
                 account_key,
+                expected,
             } => {
+                if expected.is_some_and(|it| it != self.generation) {
+                    return Err(ConfigureError::Changed);
+                }
                 if settings.directory != self.settings.directory {
                     self.account_key = account_key;
                 }
@@ -247,7 +253,25 @@ mod tests {
         Command::Configure {
             settings: Box::new(settings),
             account_key: vec![key],
+            expected: None,
         }
+    }
+
+    #[test]
+    fn an_edit_of_outdated_settings_is_refused() {
+        let mut state = State::default();
+        for (port, result) in [(1, Ok(())), (2, Err(ConfigureError::Changed))] {
+            let edit = Command::Configure {
+                settings: Box::new(Settings {
+                    port,
+                    ..Settings::default()
+                }),
+                account_key: Vec::new(),
+                expected: Some(0),
+            };
+            assert_eq!(state.apply(edit), result);
+        }
+        assert_eq!(state.settings.port, 1);
     }
 
     fn update(name: &str, expected: u64) -> Command {

@@ -1,13 +1,14 @@
 //! The request `set_acme`.
 
 use xmpp_core::modules::acme::{Command, Settings};
-use xmpp_core::router::Level;
+use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::node::acme::new_account_key;
+use crate::replication::consensus::ConsensusError;
 use crate::runtime::managed;
 
 impl Node {
@@ -43,8 +44,16 @@ impl Node {
         let command = Command::Configure {
             settings,
             account_key,
+            expected: wanted.generation,
         };
         let done = self.configure_at_level(&command.into(), Level::V0_4).await;
-        done.map_err(|error| self.level_failure(error, Level::V0_4))
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
+                ErrorCode::Conflict,
+                "generation: another request has changed the ACME settings; nothing was changed",
+            )
+            .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
+            error => self.level_failure(error, Level::V0_4),
+        })
     }
 }

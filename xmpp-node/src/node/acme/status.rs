@@ -16,8 +16,11 @@ impl Node {
         let state = acme::state(&router);
         let stored = state.settings.clone();
         let settings = match state.generation {
-            0 => Acme::default(),
-            _ => Acme {
+            0 => Acme {
+                generation: Some(0),
+                ..Acme::default()
+            },
+            generation => Acme {
                 enabled: stored.enabled,
                 directory: stored.directory,
                 terms_accepted: stored.terms_accepted,
@@ -26,6 +29,7 @@ impl Node {
                 port: stored.port,
                 skip_check: stored.skip_check,
                 exclude: stored.exclude,
+                generation: Some(generation),
             },
         };
         let status = self.acme_status_of(&router).unwrap_or_default();

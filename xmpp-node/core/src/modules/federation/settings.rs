@@ -28,7 +28,7 @@ pub struct Settings {
     /// The CAs that are trusted besides those of the system, in PEM.
     pub authorities: String,
     /// The private networks to which nodes may connect, in CIDR notation.
-    pub networks: Vec<String>,
+    pub networks: BTreeSet<String>,
     /// The addresses that replace DNS, by remote domain.
     pub addresses: BTreeMap<String, Address>,
 }
@@ -92,10 +92,12 @@ pub enum Change {
     Block(String, bool),
     /// Replaces [`Settings::authorities`].
     Authorities(String),
-    /// Replaces [`Settings::networks`].
-    Networks(Vec<String>),
+    /// Allows a private network.
+    Network(String, bool),
     /// Sets or removes the fixed address of a remote domain.
     Address(String, Option<Address>),
+    /// Changes nothing, but refuses the command unless a local domain has this mode.
+    ExpectMode(String, Mode),
 }
 
 impl Settings {
@@ -132,9 +134,14 @@ impl Settings {
             Change::Bridge(name, on) => set(&mut self.bridges, name, on),
             Change::Block(remote, on) => set(&mut self.blocked, remote, on),
             Change::Authorities(pem) => self.authorities = pem,
-            Change::Networks(networks) => self.networks = networks,
+            Change::Network(network, on) => set(&mut self.networks, network, on),
             Change::Address(remote, Some(address)) => drop(self.addresses.insert(remote, address)),
             Change::Address(remote, None) => drop(self.addresses.remove(&remote)),
+            Change::ExpectMode(domain, mode) => {
+                if self.domains.get(&domain).map_or(Mode::Off, |it| it.mode) != mode {
+                    return Err(ConfigureError::Changed);
+                }
+            }
         }
         Ok(())
     }

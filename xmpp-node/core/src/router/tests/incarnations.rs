@@ -16,6 +16,7 @@ pub(super) fn use_administration(place: &mut Place) {
         acme::Command::Configure {
             settings: Box::default(),
             account_key: Vec::new(),
+            expected: None,
         }
         .into(),
         web_accounts::Command::Remove("admin".to_owned()).into(),

@@ -1,4 +1,4 @@
-//! The request `change_federation`. It becomes one command, which has only what differs from the stored settings.
+//! The request `change_federation`. It becomes one command, which names single entries, so that it never reverts a concurrent change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Federation, FederationChange, FederationMode, FederationPolicy,
-    RemoteAddress,
+    FederationPolicyChange, RemoteAddress,
 };
 use xmpp_node_api::config::Network;
 use xmpp_node_client::nearest::instead;
@@ -60,6 +60,7 @@ impl Node {
                 "a domain, room service or bridge in the request no longer exists, or cannot federate",
             )
             .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
+            ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
             error => self.level_failure(error, Level::V0_4),
         })
     }
@@ -92,7 +93,7 @@ pub(super) fn shown(settings: &Settings) -> Federation {
         room_services: settings.services.clone(),
         bridges: settings.bridges.clone(),
         ca: settings.authorities.clone(),
-        allowed_networks: settings.networks.iter().cloned().collect(),
+        allowed_networks: settings.networks.clone(),
         addresses: addresses.collect(),
     }
 }
@@ -101,7 +102,7 @@ fn of_domain(
     router: &Router,
     first: &str,
     domain: &str,
-    wanted: &FederationPolicy,
+    wanted: &FederationPolicyChange,
 ) -> Result<Vec<Change>, AdminError> {
     let stored = federation::settings(router).domains.get(domain);
     let known = || router.domains().keys().map(String::as_str).chain([first]);
@@ -113,30 +114,62 @@ fn of_domain(
         let fix = instead(domain, known(), "xmpp domain list");
         return Err(error.with_fix(format!("{fix}; remote domains belong in the allow list")));
     }
-    let new = match wanted.mode {
+    let new = wanted.mode.map(stored_mode);
+    if new.is_some_and(|it| it != Mode::Off) {
+        reject_jitsi(router, "domains", domain)?;
+    }
+    let (old, name) = (stored.cloned().unwrap_or_default(), || domain.to_owned());
+    let expected = wanted.expected_mode.map(stored_mode);
+    if expected.is_some_and(|it| it != old.mode) {
+        return Err(mode_changed());
+    }
+    let mut listed = BTreeMap::new();
+    for (field, remotes, allows) in [
+        ("allow", &wanted.allow, true),
+        ("disallow", &wanted.disallow, false),
+    ] {
+        let field = format!("domains.{domain}.{field}");
+        for remote in remotes {
+            listed.insert(remote_domain(&field, remote)?, allows);
+        }
+    }
+    let (push, rejects) = (wanted.push, wanted.reject_strangers);
+    let differs = new.is_some_and(|it| it != old.mode)
+        || push.is_some_and(|it| it != old.push)
+        || rejects.is_some_and(|it| it != old.refuses_strangers)
+        || listed
+            .iter()
+            .any(|(it, allows)| old.allowed.contains(it) != *allows);
+    // Otherwise all fields are sent, because those that are equal now may differ when the command is applied.
+    if !differs {
+        return Ok(Vec::new());
+    }
+    let mut changes = Vec::from_iter(expected.map(|it| Change::ExpectMode(name(), it)));
+    changes.extend(
+        listed
+            .into_iter()
+            .map(|(it, allows)| Change::Allow(name(), it, allows)),
+    );
+    changes.extend(push.map(|it| Change::Push(name(), it)));
+    changes.extend(rejects.map(|it| Change::RefuseStrangers(name(), it)));
+    changes.extend(new.map(|it| Change::Mode(name(), it)));
+    Ok(changes)
+}
+
+const fn stored_mode(mode: FederationMode) -> Mode {
+    match mode {
         FederationMode::Off => Mode::Off,
         FederationMode::Push => Mode::Push,
         FederationMode::List => Mode::List,
         FederationMode::Open => Mode::Open,
-    };
-    if new != Mode::Off {
-        reject_jitsi(router, "domains", domain)?;
     }
-    let field = format!("domains.{domain}.allow");
-    let allowed = wanted.allow.iter().map(|it| remote_domain(&field, it));
-    let allowed: BTreeSet<String> = allowed.collect::<Result<_, _>>()?;
-    let (old, name) = (stored.cloned().unwrap_or_default(), || domain.to_owned());
-    let differing = old.allowed.symmetric_difference(&allowed);
-    let mut changes: Vec<Change> = differing
-        .map(|it| Change::Allow(name(), it.clone(), allowed.contains(it)))
-        .collect();
-    changes.extend((old.push != wanted.push).then(|| Change::Push(name(), wanted.push)));
-    let rejects = wanted.reject_strangers;
-    changes.extend(
-        (old.refuses_strangers != rejects).then(|| Change::RefuseStrangers(name(), rejects)),
-    );
-    changes.extend((old.mode != new).then(|| Change::Mode(name(), new)));
-    Ok(changes)
+}
+
+fn mode_changed() -> AdminError {
+    let text =
+        "expected_mode: another request has changed the mode of the domain; nothing was changed";
+    AdminError::new(ErrorCode::Conflict, text)
+        .with_fix("check the mode with `xmpp federation show`, and repeat the command")
 }
 
 fn of_services(
@@ -210,9 +243,9 @@ fn of_connections(old: &Settings, wanted: FederationChange) -> Result<Vec<Change
         })?;
         named.push((network.to_string(), allows));
     }
-    let before = old.networks.iter().cloned().collect();
-    let networks = toggled(&before, named);
-    changes.extend((networks != before).then(|| Change::Networks(networks.into_iter().collect())));
+    let networks = toggled(&old.networks, named);
+    let differing = old.networks.symmetric_difference(&networks);
+    changes.extend(differing.map(|it| Change::Network(it.clone(), networks.contains(it))));
     let mut addresses: BTreeMap<String, Option<Address>> = BTreeMap::new();
     for (remote, at) in wanted.addresses {
         let slot = addresses

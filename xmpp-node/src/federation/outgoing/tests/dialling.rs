@@ -125,7 +125,7 @@ async fn a_private_address_is_dialled_only_if_it_is_allowed_or_fixed() {
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Address));
     assert_eq!(dialled(&cluster), [""; 0]);
     cluster
-        .change(Change::Networks(vec!["10.1.0.0/16".to_owned()]))
+        .change(Change::Network("10.1.0.0/16".to_owned(), true))
         .await;
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Connect));
     let fixed = Address {

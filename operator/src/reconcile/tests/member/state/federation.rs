@@ -48,7 +48,14 @@ impl Settings {
             _ => {
                 let change: FederationChange = from_value(fields.clone()).expect("a change");
                 let held = &mut self.federation;
-                held.domains.extend(change.domains);
+                for (name, change) in change.domains {
+                    let policy = held.domains.entry(name).or_default();
+                    policy.mode = change.mode.unwrap_or(policy.mode);
+                    policy.allow = &(&policy.allow | &change.allow) - &change.disallow;
+                    policy.push = change.push.unwrap_or(policy.push);
+                    policy.reject_strangers =
+                        change.reject_strangers.unwrap_or(policy.reject_strangers);
+                }
                 held.domains
                     .retain(|_, it| *it != FederationPolicy::default());
                 toggle(&mut held.room_services, change.room_services);

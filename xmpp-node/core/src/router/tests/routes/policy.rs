@@ -38,14 +38,21 @@ fn a_change_is_made_whole_or_not_at_all() {
         (Change::Service(name(BRIDGE), true), ConfigureError::Unknown),
         (Change::Bridge(name(ROOMS), true), ConfigureError::Unknown),
         (
-            Change::Networks(vec![String::new(); 257]),
+            Change::Authorities("x".repeat(federation::MAX_AUTHORITY_BYTES + 1)),
             ConfigureError::Full,
+        ),
+        (
+            Change::ExpectMode(name(DOMAIN), Mode::List),
+            ConfigureError::Changed,
         ),
     ] {
         let decided = place.harness.try_federation(vec![mode(Mode::Open), wrong]);
         assert_eq!(decided, Err(error));
         assert!(!federation::is_enabled(&place.harness.router));
     }
+    let networks = (0..=federation::MAX_NETWORKS).map(|it| Change::Network(it.to_string(), true));
+    let decided = place.harness.try_federation(networks.collect());
+    assert_eq!(decided, Err(ConfigureError::Full));
     let mut old = place.at_level(Level::V0_3);
     let decided = old.harness.try_federation(vec![mode(Mode::Open)]);
     assert_eq!(decided, Err(ConfigureError::LevelTooLow));
