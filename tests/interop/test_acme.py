@@ -20,6 +20,7 @@ from sites import Ours, Site
 from waiting import CEILING, wait_until
 
 DOMAIN, CHAT, ROOMS, MORE_ROOMS = "example.test", "chat.example.test", "conference.example.test", "rooms.example.test"
+BRIDGE = f"cb1.{DOMAIN}"
 DIRECTORY, STREAMS = "https://ca.test/directory", "http://etherx.jabber.org/streams"
 #: The status, the headers and the body for a path.
 Answer = Callable[[str], tuple[int, dict[str, str], bytes]]
@@ -204,6 +205,13 @@ def test_each_name_gets_and_renews_its_certificate_while_leaders_die(net: Intern
     wait_until(lambda: cluster.text("room", "service", "add", MORE_ROOMS), "the next leader serves")
     wait_until(lambda: "expires" in cluster.names()[MORE_ROOMS], "the new room service has a certificate")
     assert cluster.names()[ROOMS] == failed and ca.orders() == 4
+
+    # A bridge that federates gets a certificate, which other servers see.
+    net.publish("bridge", [f"{BRIDGE}. A {survivor.address}"])
+    cluster.text("callbridge", "add", "cb1")
+    cluster.run("federation", "set", "--bridge", "cb1")
+    wait_until(lambda: "expires" in cluster.names()[BRIDGE], "the bridge has a certificate")
+    assert cluster.serial(survivor, 5270, BRIDGE, public) != first and ca.orders() == 5
 
     # The CA asks for an early renewal.
     ca.due.update(ca.asked)

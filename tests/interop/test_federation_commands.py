@@ -110,6 +110,67 @@ def test_a_change_keeps_the_other_settings_and_an_error_changes_nothing(node: No
     assert 'request="change_federation" caller=socket' in node.log.read_text()
 
 
+def test_a_command_that_would_not_have_its_effect_fails(node: Node) -> None:
+    xmpp(node, "federation enable --allow b.test,sub.b.test --allow-network 10.0.0.0/8,10.1.0.0/16 --address b.test=127.0.0.1")
+    xmpp(node, "federation block spam.test")
+    before = node.xmpp("federation", "show")["settings"]
+    # If a check is missing, the cluster still contacts no CA but this closed port.
+    acme = f"acme enable --accept-terms --directory https://127.0.0.1:{node.cluster.port + CLOSED}/ --skip-check"
+    acme += f" --port {node.cluster.port + CLOSED + 1}"
+    for line, code, cause in (
+        ("federation set --disallow-network 192.168.0.0/16", 1, "is not in the list of allowed networks"),
+        ("federation enable --disallow-network 10.2.0.0/16", 1, "but a part of 10.0.0.0/8"),
+        ("federation set --disallow-network 10.1.0.0/16", 1, "would stay allowed as a part of 10.0.0.0/8"),
+        ("federation set --no-address c.test", 1, "c.test has no fixed address"),
+        ("federation set --disallow c.test", 1, "is not in the allow list"),
+        ("federation set --disallow sub.b.test", 1, "would stay allowed as a subdomain of b.test"),
+        ("federation set --allow spam.test", 1, "xmpp federation unblock spam.test"),
+        ("federation set --allow a.spam.test", 1, "xmpp federation unblock spam.test"),
+        ("federation set --close-rooms rooms.test", 1, "there is no room service"),
+        ("federation set --no-bridge cb1", 1, "there is no bridge"),
+        ("federation set --mode open --push=false", 2, "do not change who can be reached"),
+        ("federation set", 2, "no setting was specified"),
+        (f"federation set {DOMAIN} --no-ca", 2, "apply to the whole cluster"),
+        ("federation set --allow b.test --disallow b.test", 2, "both name b.test"),
+        ("federation set --allow-network 10.0.0.0/8 --disallow-network 10.0.0.0/8", 2, "both name 10.0.0.0/8"),
+        ("federation set --open-rooms r.test --close-rooms r.test", 2, "both name r.test"),
+        (f"federation set --bridge cb1 --no-bridge cb1.{DOMAIN}", 2, "both name cb1"),
+        ("federation set --address b.test=127.0.0.2 --no-address b.test", 2, "b.test more than once"),
+        ("federation unblock spam.test spma.test", 1, "did you mean spam.test?"),
+        ("federation block --file -", 2, "contains no domain"),
+        (f"{acme} --exclude exampel.test", 1, f"name one of {DOMAIN}"),
+        (f"{acme} --include {DOMAIN}", 1, "is not excluded"),
+        (f"{acme} --exclude {DOMAIN} --include {DOMAIN}", 2, f"both name {DOMAIN}"),
+    ):
+        assert cause in xmpp(node, line, given="# nothing\n", code=code), line
+    shown = node.xmpp("federation", "show")
+    assert (shown["settings"], shown["blocked_domains"]) == (before, 1) and "disabled" in xmpp(node, "acme show")
+
+    xmpp(node, "federation set --allow b.test --disallow sub.b.test --disallow-network 10.0.0.0/8,10.1.0.0/16 --no-address b.test")
+    after = node.xmpp("federation", "show")["settings"]
+    assert (after["domains"][DOMAIN]["allow"], after["allowed_networks"], after["addresses"]) == (["b.test"], [], {})
+    assert "1 domain (1 not blocked)" in xmpp(node, "federation unblock --file -", given="spam.test\nother.test")
+
+
+def test_acme_names_a_bridge_only_while_it_federates(node: Node) -> None:
+    bridge = node.bridge("cb1").jid
+    node.bridge("cb2")
+    # No name is resolved, and the CA is a closed port.
+    directory, port = f"https://127.0.0.1:{node.cluster.port + CLOSED}/", node.cluster.port + CLOSED + 1
+    settings = {"enabled": True, "terms_accepted": True, "directory": directory, "port": port, "skip_check": True}
+    assert node.exchange("set_acme", settings)[0] == 200
+    for line, names in (
+        ("enable --mode list", {DOMAIN}),
+        ("set --bridge cb1", {DOMAIN, bridge}),
+        ("set --mode push", {DOMAIN}),
+        ("set --mode list", {DOMAIN, bridge}),
+        ("set --no-bridge cb1", {DOMAIN}),
+    ):
+        xmpp(node, f"federation {line}")
+        assert {it["name"] for it in node.xmpp("acme", "show")["status"]["names"]} == names, line
+    wait_until(lambda: node.metric(f'xmpp_acme_failing{{name="{DOMAIN}"}}') == 1, "the failing order is reported")
+
+
 def test_a_long_blocklist_is_imported_and_a_subdomain_cannot_be_unblocked(node: Node) -> None:
     listed = "# spam\n" + "".join(f"s{number}.test\n" for number in range(450))
     assert "line 452" in xmpp(node, "federation block --file -", given=listed + "<html>", code=2)

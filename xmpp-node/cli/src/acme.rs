@@ -10,7 +10,7 @@ use xmpp_node_api::admin::{Acme, AcmeName, AcmeState, AcmeStatus, Request, call}
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::told;
 
-use crate::{Answer, Failure, Output, done, managed, prompt, typed_name};
+use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 /// How long a command waits for the first result of each name.
@@ -118,7 +118,8 @@ impl AcmeCommand {
         let state = told("waiting for the certificates", settled(client)).await?;
         let is_served = |it: &AcmeName| it.failure.is_none() && it.expires.is_some();
         Ok(Answer {
-            found: !state.status.names.iter().all(is_served),
+            found: !state.status.names.iter().all(is_served)
+                || !state.status.port_errors.is_empty(),
             ..Answer::of(output, &state, || shown(&state))?
         })
     }
@@ -127,6 +128,21 @@ impl AcmeCommand {
 impl Options {
     /// Changes `settings`. The consent and the trusted CAs belong to one directory.
     fn request(self, mut settings: Acme) -> Result<Request, Failure> {
+        disjoint("--exclude and --include", &self.exclude, &self.include)?;
+        if let Some(unknown) = self
+            .include
+            .iter()
+            .find(|it| !settings.exclude.contains(it))
+        {
+            let fix = match settings.exclude.is_empty() {
+                true => "omit the option, because no name is excluded".to_owned(),
+                false => format!("name one of {}", settings.exclude.join(", ")),
+            };
+            return Err(Failure::refused(
+                format!("--include: {unknown} is not excluded"),
+                fix,
+            ));
+        }
         let unset = settings
             .directory
             .is_empty()

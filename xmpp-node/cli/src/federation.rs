@@ -14,6 +14,7 @@ use xmpp_node_api::admin::{
     FederationChange, FederationState, MAX_BLOCKED_PER_REQUEST, Request, call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
+use xmpp_node_client::nearest::instead;
 
 use self::options::Options;
 use self::shown::Shown;
@@ -165,6 +166,10 @@ async fn configure(
     let before = client.request(call::ShowFederation {}).await?;
     let first = status.serves.as_ref().map_or("", |it| &it.domain);
     let change = options.change(&before, first, enables)?;
+    if options.allows() && before.blocked_domains > 0 {
+        let blocked = client.request(call::ListBlockedDomains {}).await?;
+        options.check_blocked(&blocked.domains)?;
+    }
     let contacts = options.contacts();
     if let Some(fault) = contacts.as_ref().and_then(Request::fault) {
         return Err(Failure::Usage(format!("--abuse-address {}", fault.reason)));
@@ -215,12 +220,17 @@ impl Domains {
         blocks: bool,
         output: Output,
     ) -> Result<Answer, Failure> {
+        let typed = self.domains.clone();
         if let Some(file) = &self.file {
             let listed =
                 blocklist::parse(&prompt::read_text(file)?).map_err(|fault| Failure::Misuse {
                     message: format!("{}: {fault}; nothing was changed", prompt::name_of(file)),
                     fix: "correct or remove that line".to_owned(),
                 })?;
+            if listed.is_empty() {
+                let name = prompt::name_of(file);
+                return Err(Failure::Usage(format!("{name}: contains no domain")));
+            }
             self.domains.extend(listed);
         }
         let before = client.request(call::ListBlockedDomains {}).await?.domains;
@@ -238,6 +248,17 @@ impl Domains {
                 return Err(Failure::refused(
                     format!("{domain} is blocked as a subdomain of {parent}; nothing was changed"),
                     format!("run `xmpp federation unblock {parent}`"),
+                ));
+            }
+            // A file may be applied again, but a typo must not leave the right domain blocked.
+            if let Some(unknown) = typed.iter().find(|it| !is_listed(it)) {
+                return Err(Failure::refused(
+                    format!("{unknown} is not blocked; nothing was changed"),
+                    instead(
+                        unknown,
+                        before.iter().map(String::as_str),
+                        "xmpp federation blocked",
+                    ),
                 ));
             }
         }

@@ -517,6 +517,18 @@ fn typed_name(text: &str) -> Result<String, Infallible> {
     Ok(dns_name::normal(text))
 }
 
+/// Rejects an entry that two opposite `options` both name.
+fn disjoint<T: PartialEq + std::fmt::Display>(
+    options: &str,
+    on: &[T],
+    off: &[T],
+) -> Result<(), Failure> {
+    match on.iter().find(|it| off.contains(it)) {
+        Some(both) => Err(Failure::Usage(format!("{options} both name {both}"))),
+        None => Ok(()),
+    }
+}
+
 fn json(value: &impl Serialize) -> Result<String, Failure> {
     let text = serde_json::to_string_pretty(value);
     text.map(|text| text + "\n")

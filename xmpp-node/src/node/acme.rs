@@ -62,8 +62,15 @@ impl Node {
         }
     }
 
-    /// The names that need a certificate. Guests connect through the public host name, and Jitsi's programs trust the cluster's CA.
+    /// The names that need a certificate.
     fn acme_names(&self, router: &Router) -> BTreeSet<String> {
+        let mut names = self.acme_candidates(router);
+        names.retain(|it| !acme::state(router).settings.exclude.contains(it));
+        names
+    }
+
+    /// The same with the excluded names. Guests connect through the public host name, and Jitsi's programs trust the cluster's CA.
+    pub(crate) fn acme_candidates(&self, router: &Router) -> BTreeSet<String> {
         let domains = [&self.settings.domain].into_iter();
         let domains = domains.chain(router.domains().keys()).filter(|name| {
             let served = self.streams.domains.get(router, name);
@@ -77,9 +84,7 @@ impl Node {
             .chain(services)
             .chain(bridges)
             .filter(|it| !is_of_jitsi(router, it));
-        let excluded = &acme::state(router).settings.exclude;
-        let all = served.cloned().chain(public_hosts(router));
-        all.filter(|it| !excluded.contains(it)).collect()
+        served.cloned().chain(public_hosts(router)).collect()
     }
 }
 

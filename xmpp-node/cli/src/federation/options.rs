@@ -1,5 +1,7 @@
 //! The options of `xmpp federation enable` and `set`, and the change that they make.
 
+mod checks;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -94,6 +96,12 @@ impl Options {
             || self.mode.is_some()
             || !(self.allow.is_empty() && self.disallow.is_empty())
             || self.push.or(self.reject_strangers).is_some();
+        if !sets_policy {
+            self.check_without_policy()?;
+        }
+        self.check_contradictions(first)?;
+        self.check_networks(&before.settings)?;
+        self.check_addresses(&before.settings)?;
         let default = [first.to_owned()];
         let names = if self.domains.is_empty() {
             &default[..]
@@ -144,14 +152,7 @@ impl Options {
         last: FederationMode,
     ) -> Result<FederationPolicyChange, Failure> {
         let had_list = !old.allow.is_empty();
-        if let Some(unknown) = self.disallow.iter().find(|it| !old.allow.contains(*it)) {
-            return Err(Failure::refused(
-                format!("--disallow: {unknown} is not in the allow list of {name}"),
-                format!(
-                    "check the list with `xmpp federation show`, or run `xmpp federation block {unknown}`"
-                ),
-            ));
-        }
+        self.check_allow_list(name, old)?;
         let mode = match (self.mode, last) {
             (Some(Mode::Push), _) => FederationMode::Push,
             (Some(Mode::List), _) => FederationMode::List,
@@ -165,7 +166,7 @@ impl Options {
         // In the mode open, the list only lifts a quota. Nobody must believe that it restricts anything.
         let names_domains = !self.allow.is_empty() || !self.disallow.is_empty();
         let lists = names_domains && !matches!(self.mode, Some(Mode::Open));
-        if (lists || self.push == Some(true)) && mode != FederationMode::List {
+        if (lists || self.push.is_some()) && mode != FederationMode::List {
             return Err(Failure::Misuse {
                 message: format!("--allow, --disallow and --push do not change who can be reached in the mode {}", mode.name()),
                 fix: "add `--mode list`; for push notifications only, use `--mode push`; to exempt a domain from the daily quota, use `--mode open --allow`".to_owned(),
@@ -180,6 +181,11 @@ impl Options {
             push: self.push,
             reject_strangers: self.reject_strangers,
         })
+    }
+
+    /// Whether the options add to an allow list.
+    pub(super) const fn allows(&self) -> bool {
+        !self.allow.is_empty()
     }
 
     /// The request for `--abuse-address`. An email address may lack its scheme.
@@ -223,6 +229,11 @@ fn ca(file: &std::path::Path) -> Result<String, Failure> {
     match xmpp_files::pem::has_key(&text) {
         true => Err(Failure::Usage(format!(
             "{}: contains a private key; pass a file with only CA certificates",
+            prompt::name_of(file)
+        ))),
+        // An empty text would remove the CAs.
+        false if text.is_empty() => Err(Failure::Usage(format!(
+            "{}: contains no certificate",
             prompt::name_of(file)
         ))),
         false => Ok(text.as_str().to_owned()),
@@ -335,6 +346,7 @@ mod tests {
             ("set --allow b.test", "open"),
             ("set --disallow b.test", "list"),
             ("enable --push", "off"),
+            ("set --push=false", "open"),
         ] {
             assert!(change(line, json!({ "mode": mode })).is_err(), "{line}");
         }

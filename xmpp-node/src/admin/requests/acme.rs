@@ -1,6 +1,6 @@
 //! The request `set_acme`.
 
-use xmpp_core::modules::acme::{Command, Settings};
+use xmpp_core::modules::acme::{self, Command, Settings};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
@@ -41,6 +41,7 @@ impl Node {
                 .map(|it| dns_name::normal(it))
                 .collect(),
         });
+        self.check_excluded(&settings.exclude)?;
         let command = Command::Configure {
             settings,
             account_key,
@@ -55,5 +56,24 @@ impl Node {
             .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
             error => self.level_failure(error, Level::V0_4),
         })
+    }
+
+    /// After a typo, the CA would publish the name that was meant. A name that is already excluded need not exist any more.
+    fn check_excluded(&self, names: &[String]) -> Result<(), AdminError> {
+        let router = self.streams.applied.router();
+        let (known, old) = (
+            self.acme_candidates(&router),
+            &acme::state(&router).settings.exclude,
+        );
+        let Some(unknown) = names
+            .iter()
+            .find(|it| !known.contains(*it) && !old.contains(it))
+        else {
+            return Ok(());
+        };
+        let text =
+            format!("exclude: {unknown} is not a name for which the cluster orders a certificate");
+        let known = Vec::from_iter(known).join(", ");
+        Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!("name one of {known}")))
     }
 }
