@@ -62,13 +62,13 @@ class Site:
         stream.listen()
         return stream
 
-    async def authenticated(self, pair: Pair, managed: bool = False, direct: bool = True) -> Stream:
+    async def authenticated(self, pair: Pair, managed: bool = False, direct: bool = True, source: str = REMOTE) -> Stream:
         stream = await self.connect(pair, direct)
-        stream.send(header())
+        stream.send(header(source))
         await stream.next()
-        stream.auth("EXTERNAL", REMOTE)
+        stream.auth("EXTERNAL", source)
         assert (await stream.next()).tag == f"{{{SASL}}}success"
-        stream.restart(header())
+        stream.restart(header(source))
         await stream.next()
         if managed:
             await stream.enable()
@@ -200,6 +200,38 @@ async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(har
         ours.node.terminate()
         assert (await stream.next()).get("h") == "1"
         assert await stream.error() == "system-shutdown"
+
+
+async def test_greedy_servers_lock_out_neither_a_quiet_nor_a_new_one(harness: Harness) -> None:
+    async with site(harness, "streams = 16") as ours:
+        ours.enable()
+        pairs = {name: ours.issue(name) for name in (REMOTE, "greedy.test", "hungry.test", "new.test")}
+        addresses = [f"--address={name}=127.0.0.1:{ours.port + 2}" for name in pairs]
+        ours.node.xmpp("federation", "set", "--allow", ",".join(pairs), *addresses)
+        ann, quiet = await ours.ann(), await ours.authenticated(pairs[REMOTE])
+        # These never close their connections.
+        greedy = [await ours.authenticated(pairs[name], source=name) for name in ["greedy.test", "hungry.test"] * 10]
+        new = await ours.authenticated(pairs["new.test"], source="new.test")
+        for source, stream in (REMOTE, quiet), ("new.test", new), ("hungry.test", greedy[-1]):
+            stream.send(message("<body>hi</body>", source=source))
+            assert (await ann.next()).get("from") == f"bob@{source}/x"
+        assert await greedy[0].rest() == [] and "federation.streams " in ours.refusals()["limit"]
+
+
+async def test_federation_reserves_open_files_only_while_it_is_enabled(harness: Harness) -> None:
+    async with site(harness) as ours:
+        node = ours.node
+        node.stop()
+        node.start("prlimit", "--nofile=1024", node.binaries / "xmpp-node")
+        await asyncio.to_thread(node.cluster.settled)
+        assert node.status()["size"]["max_connections"] == 896
+        ours.enable()
+        assert node.status()["size"]["max_connections"] == 672
+        pair = ours.issue()
+        streams = [await ours.authenticated(pair) for _ in range(40)]
+        assert node.status()["federation"]["incoming_streams"] == len(streams) and not ours.refusals()
+        node.xmpp("federation", "disable")
+        assert node.status()["size"]["max_connections"] == 896
 
 
 async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harness: Harness) -> None:

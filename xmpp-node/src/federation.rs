@@ -146,6 +146,11 @@ impl Federation {
         *lock(&self.ports) = ports;
     }
 
+    /// Sets the maximum number of connections from remote servers, and evicts the streams that no longer fit.
+    pub(crate) fn set_connections(&self, connections: usize) {
+        self.senders.set_connections(connections);
+    }
+
     /// The number of authenticated incoming streams.
     pub(crate) fn incoming_streams(&self) -> usize {
         self.senders.streams()

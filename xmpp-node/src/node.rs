@@ -10,6 +10,7 @@
 
 pub(crate) mod acme;
 pub(crate) mod membership;
+mod open_files;
 mod overridden;
 pub(crate) mod parts;
 mod recovery;
@@ -89,6 +90,8 @@ pub struct Node {
     pub(crate) capacities: Capacities,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) admission: Arc<Admission>,
+    /// Remote servers have their own, so that they never take the place of a client or a bridge.
+    pub(crate) server_admission: Arc<Admission>,
     joining: tokio::sync::Mutex<()>,
     /// One backup at a time.
     backups: Arc<tokio::sync::Mutex<()>>,
@@ -205,6 +208,7 @@ impl Node {
         );
         let admission = Admission::new(admission_bounds(&settings.limits));
         Ok(Arc::new(Self {
+            server_admission: Admission::for_servers(open_files::server_bounds(&settings)),
             settings,
             consensus,
             streams,

@@ -35,6 +35,8 @@ use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Setting
 pub(crate) use self::handshake::secure;
 use self::intake::Intake;
 use self::peer::Peer;
+pub(crate) use self::senders::Capacity;
+use self::senders::Eviction;
 pub(super) use self::senders::Senders;
 use super::Federation;
 use crate::connection::{self, Outgoing, Welcome};
@@ -80,19 +82,31 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         is_closing: false,
     };
     let (mut reader, mut writer) = split(socket);
-    stream.run(&mut reader, &mut writer).await;
-    stream.unauthenticated = None;
-    let patience = context.contact.patience(CLOSE_TIMEOUT);
-    let accepted = stream.intake.finish(patience).await;
-    stream.input(Input::Accepted(accepted));
-    stream.machine.finish(&mut stream.actions);
-    stream.perform();
-    debug!(
-        remote = stream.machine.remote(),
-        accepted, "an incoming server stream has ended"
-    );
-    let closing = connection::close(&mut reader, &mut writer, &mut stream.out, false);
-    let _ = timeout(CLOSE_TIMEOUT, closing).await;
+    let slot = stream.intake.slot();
+    let serving = async {
+        stream.run(&mut reader, &mut writer).await;
+        let patience = context.contact.patience(CLOSE_TIMEOUT);
+        let accepted = stream.intake.finish(patience).await;
+        stream.input(Input::Accepted(accepted));
+        stream.machine.finish(&mut stream.actions);
+        stream.perform();
+        debug!(
+            remote = stream.machine.remote(),
+            accepted, "an incoming server stream has ended"
+        );
+        // A rejected peer keeps its permit, or it could fill all connections with streams that are closing.
+        let closing = connection::close(&mut reader, &mut writer, &mut stream.out, false);
+        tokio::select! {
+            biased;
+            _ = timeout(CLOSE_TIMEOUT, closing) => {}
+            () = connection::displaced(stream.unauthenticated.as_ref()) => {}
+        }
+    };
+    tokio::select! {
+        biased;
+        () = serving => {}
+        () = slot.aborted() => debug!("an evicted server stream was too slow to close"),
+    }
 }
 
 /// There is none without the sealing key or without random numbers.
@@ -151,7 +165,7 @@ impl Stream {
             if deadline < alarm.deadline() || alarm.is_elapsed() {
                 alarm.as_mut().reset(deadline);
             }
-            let (has_pending, replaced) = (self.intake.has_pending(), self.intake.replaced());
+            let (has_pending, slot) = (self.intake.has_pending(), self.intake.slot());
             tokio::select! {
                 read = reader.read_buf(self.framer.buffer()), if reading => match read {
                     Ok(0) | Err(_) => self.input(Input::Abort(None)),
@@ -176,11 +190,7 @@ impl Stream {
                         self.input(Input::Abort(Some(error)));
                     }
                 }
-                () = replaced.notified() => {
-                    self.peer.refuse_at_limit("streams_per_domain");
-                    let error = StreamError::new(StreamCondition::Conflict);
-                    self.close(Some(error.with_text("your domain has opened too many streams")));
-                }
+                eviction = slot.evicted() => self.evict(eviction),
                 () = connection::displaced(self.unauthenticated.as_ref()) => {
                     self.peer.refuse_at_limit("streams");
                     self.close(Some(StreamCondition::ResourceConstraint.into()));
@@ -274,6 +284,23 @@ impl Stream {
                 Action::Faulted(error) => self.peer.faulted(self.machine.remote(), &error),
                 // Only the machine before TLS asks for that.
                 Action::StartTls(_) => {}
+            }
+        }
+    }
+
+    fn evict(&mut self, eviction: Eviction) {
+        match eviction {
+            Eviction::Domain => {
+                self.peer.refuse_at_limit("streams_per_domain");
+                let error = StreamError::new(StreamCondition::Conflict);
+                self.close(Some(
+                    error.with_text("your domain has opened too many streams"),
+                ));
+            }
+            // As for an idle stream: the peer connects again for its next stanza, and bounces nothing.
+            Eviction::Node => {
+                self.peer.refuse_at_limit("streams");
+                self.close(None);
             }
         }
     }

@@ -14,7 +14,7 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::net::{TcpListener, TcpSocket};
 use tracing::warn;
 use xmpp_core::{framer, router};
-use xmpp_node_api::config::{Federation, Limits, Listener, OnConflict};
+use xmpp_node_api::config::{Limits, Listener, OnConflict};
 
 use super::Node;
 use crate::auth::throttle::Policy;
@@ -239,34 +239,18 @@ pub(super) fn differing_limits(
 
 /// Bounds on connections. Everybody can open connections that wait, so they must not use up the open files.
 pub(crate) fn admission_bounds(limits: &Limits) -> Bounds {
-    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let files = usize::try_from(files - OTHER_FILES.min(files / 2)).unwrap_or(usize::MAX);
     Bounds {
-        connections: limits.connections.min(files),
+        connections: limits.connections.min(connection_files()),
         connections_per_source: limits.connections_of_address(),
         unauthenticated: limits.unauthenticated,
         unauthenticated_per_source: limits.unauthenticated_per_address,
     }
 }
 
-/// Bounds on the connections of remote servers. They get half of the open files that `others` connections leave; outgoing links need
-/// the rest.
-pub(crate) fn server_bounds(federation: &Federation, others: usize) -> Bounds {
+/// The open files that connections may use.
+pub(super) fn connection_files() -> usize {
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let spare = (files.saturating_sub(OTHER_FILES + others as u64) / 2).max(OTHER_FILES / 4);
-    let connections = spare.min(federation.streams.into()) as usize;
-    if connections < federation.streams as usize {
-        warn!(
-            connections,
-            "the open file limit is too low for federation.streams: raise it, or lower limits.connections"
-        );
-    }
-    Bounds {
-        connections,
-        connections_per_source: federation.streams_per_address as usize,
-        unauthenticated: connections.div_ceil(4),
-        unauthenticated_per_source: 0,
-    }
+    usize::try_from(files - OTHER_FILES.min(files / 2)).unwrap_or(usize::MAX)
 }
 
 /// Limits of failed attempts to authenticate.

@@ -4,16 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tracing::warn;
-use xmpp_core::modules::sizing;
+use xmpp_core::modules::{federation, sizing};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::config::Limits;
 use xmpp_node_api::status::SizeStatus;
 
 use super::Node;
-use super::parts::admission_bounds;
+use super::open_files::Shares;
+use super::parts::connection_files;
 use crate::runtime::ticks;
 
-/// How soon a new size changes the maximum number of connections.
+/// How soon a new size, or federation, changes the maximum number of connections.
 const PERIOD: Duration = Duration::from_secs(1);
 
 impl Node {
@@ -32,6 +33,15 @@ impl Node {
         }
     }
 
+    fn shares(&self, router: &Router) -> Shares {
+        Shares::new(
+            connection_files(),
+            self.sized_limits(router).connections,
+            self.settings.federation.streams as usize,
+            federation::is_enabled(router).then(|| router.route_count()),
+        )
+    }
+
     /// `None` below level 6. It locks the router.
     pub(super) fn size_status(&self) -> Option<SizeStatus> {
         let memory_bytes = self.capacities.memory_bytes();
@@ -41,7 +51,7 @@ impl Node {
             users: router.lasting_users() as u64,
             max_users: self.streams.domains.max_users(&router).into(),
             max_rooms: router.size().max_rooms() as u64,
-            max_connections: admission_bounds(&self.sized_limits(&router)).connections as u64,
+            max_connections: self.shares(&router).clients as u64,
             memory_bytes,
         })
     }
@@ -63,26 +73,40 @@ impl Node {
         }
     }
 
-    /// Adapts the maximum number of connections to the size, for ever.
+    /// Adapts the maximum numbers of connections to the size and to federation. It locks the router.
+    pub(crate) fn limit_connections(&self) -> Shares {
+        let (limits, shares) = {
+            let router = self.streams.applied.router();
+            (self.sized_limits(&router), self.shares(&router))
+        };
+        self.admission
+            .set_connections(shares.clients, limits.connections_of_address());
+        let servers = shares.servers_beside(self.admission.connections());
+        let per_address = self.settings.federation.streams_per_address as usize;
+        self.server_admission.set_connections(servers, per_address);
+        self.federation.set_connections(servers);
+        shares
+    }
+
+    /// Does that for ever.
     pub(crate) async fn follow_size(self: Arc<Self>) {
-        let mut applied = self.settings.limits.connections;
+        let mut known = (self.settings.limits.connections, false);
         loop {
-            let limits = self.sized_limits(&self.streams.applied.router());
-            if limits.connections != applied {
-                applied = limits.connections;
-                let bounds = admission_bounds(&limits);
-                self.admission
-                    .set_connections(bounds.connections, bounds.connections_per_source);
+            let connections = self.limit_connections().clients;
+            let (needed, federates, is_explicit) = {
+                let router = self.streams.applied.router();
+                let needed = self.sized_limits(&router).connections;
                 // Most clusters with the default size are far smaller.
-                let is_explicit = sizing::expected_users(&self.streams.applied.router()).is_some();
-                if is_explicit && bounds.connections < applied {
-                    warn!(
-                        connections = bounds.connections,
-                        needed = applied,
-                        "the open file limit is too low for the expected number of users"
-                    );
-                }
+                let is_explicit = sizing::expected_users(&router).is_some();
+                (needed, federation::is_enabled(&router), is_explicit)
+            };
+            if known != (needed, federates) && is_explicit && connections < needed {
+                warn!(
+                    connections,
+                    needed, "the open file limit is too low for the expected number of users"
+                );
             }
+            known = (needed, federates);
             ticks::next(PERIOD).await;
         }
     }

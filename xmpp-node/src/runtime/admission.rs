@@ -105,9 +105,9 @@ impl Admission {
         })
     }
 
-    /// The maximum number of connections.
-    pub(crate) fn max_connections(&self) -> usize {
-        self.table().bounds.connections
+    /// The number of connections.
+    pub(crate) fn connections(&self) -> usize {
+        self.table().connections
     }
 
     /// Changes the maximum number of connections, in total and per source. Existing connections stay open.

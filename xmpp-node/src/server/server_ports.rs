@@ -15,10 +15,9 @@ use xmpp_node_api::status::FederationPort;
 
 use crate::connection::Welcome;
 use crate::node::Node;
-use crate::node::parts::{bind, server_bounds};
+use crate::node::parts::bind;
 use crate::ports::listener::{self, Port, Shared};
 use crate::ports::proxies::Proxies;
-use crate::runtime::admission::Admission;
 
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -30,6 +29,7 @@ struct Listener {
 
 /// Follows the settings for ever.
 pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
+    shared.admission = Arc::clone(&node.server_admission);
     let context = &node.streams;
     let (mut settings, mut welcome) = (
         context.applied.federation_changes(),
@@ -47,7 +47,8 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
             node.federation.forget_roots().await;
         } else if listeners.is_empty() {
             listeners = closed(&node);
-            displacing.get_or_insert_with(|| admit(&node, &mut shared));
+            reserve_files(&node);
+            displacing.get_or_insert_with(|| displace_slow(&node));
         }
         for listener in &mut listeners {
             if !is_serving {
@@ -80,11 +81,18 @@ fn closed(node: &Node) -> Vec<Listener> {
     node.settings.listen.servers.iter().map(listener).collect()
 }
 
-/// Gives remote servers their own admission control, so that they never take the place of a client or a bridge.
-fn admit(node: &Node, shared: &mut Shared) -> AbortOnDropHandle<()> {
-    let bounds = server_bounds(&node.settings.federation, node.admission.max_connections());
-    let admission = Admission::for_servers(bounds);
-    shared.admission = Arc::clone(&admission);
+fn reserve_files(node: &Node) {
+    let connections = node.limit_connections().servers;
+    if connections < node.settings.federation.streams as usize {
+        warn!(
+            connections,
+            "the open file limit is too low for federation.streams: raise it, or lower limits.connections"
+        );
+    }
+}
+
+fn displace_slow(node: &Node) -> AbortOnDropHandle<()> {
+    let admission = Arc::clone(&node.server_admission);
     AbortOnDropHandle::new(tokio::spawn(async move { admission.displace_slow().await }))
 }
 

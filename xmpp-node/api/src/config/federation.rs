@@ -41,8 +41,8 @@ pub struct Federation {
     /// IP addresses and networks of the proxies that send the address of a remote server by the PROXY protocol, version 1 or 2; at
     /// most 256. Default none.
     pub trusted_proxies: Vec<Network>,
-    /// Maximum number of connections from remote servers. They do not count towards `limits.connections`. Default 1 024; 1 to
-    /// 100 000.
+    /// Maximum number of connections from remote servers. They do not count towards `limits.connections`. At three quarters of
+    /// this limit, a new stream replaces one of the domain that has the most. Default 2 048; 1 to 100 000.
     pub streams: u32,
     /// Maximum number of connections from one IP address or IPv6 /64 network. Default 256; 1 to 100 000.
     pub streams_per_address: u32,
@@ -61,7 +61,7 @@ impl Default for Federation {
             listen: None,
             direct_listen: None,
             trusted_proxies: Vec::new(),
-            streams: 1024,
+            streams: 2048,
             streams_per_address: 256,
             streams_per_domain: 128,
             stanzas_per_second: 10_000,

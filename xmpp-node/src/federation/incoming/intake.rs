@@ -8,7 +8,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::{federation, invitations};
@@ -16,6 +15,7 @@ use xmpp_core::router::{SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::incoming::Pair;
 
+use super::senders::Slot;
 use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Turn, Window};
 use crate::federation::Federation;
 use crate::replication::meter::Account;
@@ -38,8 +38,7 @@ pub(super) struct Intake {
     /// The bytes of the stanzas in the packer that do not enter the log.
     dropped: usize,
     waits_until: Option<Instant>,
-    /// Is notified when a newer stream of the same sender replaces this one.
-    replaced: Arc<Notify>,
+    slot: Arc<Slot>,
     /// The bytes of the last frame.
     frame_bytes: usize,
 }
@@ -66,7 +65,7 @@ impl Intake {
             overhead: RateLimit::new(Rates::OVERHEAD, now),
             dropped: 0,
             waits_until: None,
-            replaced: Arc::default(),
+            slot: Arc::default(),
             frame_bytes: 0,
         }
     }
@@ -77,7 +76,7 @@ impl Intake {
             context, senders, ..
         } = &*self.federation;
         let sender = federation::party_name(&pair.remote);
-        senders.join(&sender, &self.replaced, self.origins.is_empty());
+        senders.join(&sender, &self.slot, self.origins.is_empty());
         // The command counts as a stanza, so that reconnecting is not free.
         self.waits_until = self.waits_until.max(senders.charge(&sender, 1, 0));
         // The remote server is up, so a route that waits for it tries again at once.
@@ -201,8 +200,8 @@ impl Intake {
         self.waits_until = self.waits_until.filter(|it| *it > now);
     }
 
-    pub(super) fn replaced(&self) -> Arc<Notify> {
-        Arc::clone(&self.replaced)
+    pub(super) fn slot(&self) -> Arc<Slot> {
+        Arc::clone(&self.slot)
     }
 
     /// Returns when the turn comes that the stream waits for. Cancel-safe.
@@ -242,7 +241,7 @@ impl Drop for Intake {
     fn drop(&mut self) {
         if !self.origins.is_empty() {
             let names = self.origins.iter().map(|it| it.sender.as_str());
-            self.federation.senders.leave(names, &self.replaced);
+            self.federation.senders.leave(names, &self.slot);
         }
     }
 }
