@@ -3,6 +3,7 @@
 import json
 import socket
 import tarfile
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -234,6 +235,7 @@ def test_the_doctor_accepts_a_domain_certificate_from_another_ca(node: Node, tmp
     certificate, key = Authority(tmp_path, "public").issue("domain", f"DNS:{DOMAIN}")
     xmpp(node, f"domain set {DOMAIN} --certificate-file {certificate} --key-file {key}")
     report = run(node.binaries, "--socket", node.socket, "doctor", "--dns", node.cluster.dns)
+    assert node.metric(f'xmpp_domain_certificate_expiry_seconds{{domain="{DOMAIN}"}}') > time.time()
     assert "different_authorities" not in report.codes(), report.findings
 
 

@@ -202,6 +202,37 @@ async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(har
         assert await stream.error() == "system-shutdown"
 
 
+async def test_a_link_that_bounces_at_once_counts_as_failed(harness: Harness) -> None:
+    async with site(harness) as ours:
+        ours.enable()
+        ann = await ours.ann()
+        # The remote server does not trust the node's CA, and says so with a TLS alert.
+        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=ours.authority.certificate)
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.load_cert_chain(*ours.issue())
+        with socket.create_server(("127.0.0.1", ours.port + 2)) as server:
+            server.settimeout(CEILING)
+
+            def refuse() -> None:
+                connection, _ = server.accept()
+                connection.settimeout(CEILING)
+                # The second descriptor keeps the connection open until the node has read the alert.
+                with connection.dup() as kept:
+                    with pytest.raises(ssl.SSLCertVerificationError):
+                        context.wrap_socket(connection, server_side=True)
+                    with suppress(ConnectionResetError):
+                        while kept.recv(4096):
+                            pass
+
+            ann.send(f"<message type='chat' to='bob@{REMOTE}'><body>hello</body></message>")
+            for _ in range(2):
+                await asyncio.to_thread(refuse)
+        assert (await ann.next()).get("type") == "error"
+        (link,) = ours.node.xmpp("federation", "links")["links"]
+        assert "rejected our certificate" in link["last_error"] and link["queue"]["stanzas"] == 0
+        assert ours.node.metric('xmpp_federation_failed_links{cause="refused"}') == ours.node.metric("xmpp_federation_failed_links") == 1
+
+
 async def test_greedy_servers_lock_out_neither_a_quiet_nor_a_new_one(harness: Harness) -> None:
     async with site(harness, "streams = 16") as ours:
         ours.enable()

@@ -353,7 +353,8 @@ tests:
     input_series:
       - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x40}
       - {series: 'xmpp_federation_closed_ports{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 0x20 1x20}
-      - {series: 'xmpp_federation_failing_links{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x20 9x20}
+      - {series: 'xmpp_federation_failed_links{namespace="calls", xmpp_cluster="xmpp", instance="a", cause="connect"}', values: 1x20 9x20}
+      - {series: 'xmpp_federation_failed_links{namespace="calls", xmpp_cluster="xmpp", instance="a", cause="refused"}', values: 0x40}
       - {series: 'xmpp_federation_connected_links{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 8x20 0x20}
     alert_rule_test:
       - {eval_time: 20m, alertname: XmppFederationPortClosed}
@@ -370,8 +371,62 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
             exp_annotations:
-              summary: At least half of the active federation links of the XMPP cluster xmpp are failing, and stanzas are queued.
+              summary: At least half of the active federation links of the XMPP cluster xmpp are failing.
               runbook_url: how-to/monitoring.md#xmppfederationlinksfail
+
+  # One server always refuses the domain. Then our certificate becomes invalid: new links bounce for five minutes, and old ones stay.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x70}
+      - {series: 'xmpp_federation_failed_links{namespace="calls", xmpp_cluster="xmpp", instance="a", cause="refused"}', values: 1x20 3x4 1x45}
+      - {series: 'xmpp_federation_failed_links{namespace="calls", xmpp_cluster="xmpp", instance="a", cause="not_found"}', values: 3x70}
+      - {series: 'xmpp_federation_connected_links{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 8x70}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: XmppFederationAuthenticationFails}
+      - eval_time: 45m
+        alertname: XmppFederationAuthenticationFails
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, cause: refused, severity: warning}
+            exp_annotations:
+              summary: More than a fifth of the active federation links of the XMPP cluster xmpp have failed to authenticate (refused).
+              runbook_url: how-to/monitoring.md#xmppfederationauthenticationfails
+      - {eval_time: 45m, alertname: XmppFederationLinksFail}
+      - {eval_time: 60m, alertname: XmppFederationAuthenticationFails}
+
+  # Renewals fail from the 30th minute on. A short-lived certificate that is renewed in time raises no alert.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x180}
+      - {series: 'xmpp_acme_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", name="a.test"}', values: 0x30 1x150}
+      - {series: 'xmpp_acme_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", name="a.test"}', values: 610800x180}
+      - {series: 'xmpp_acme_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", name="short.test"}', values: 0x180}
+      - {series: 'xmpp_acme_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", name="short.test"}', values: 300000x180}
+      - {series: 'xmpp_domain_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", domain="b.test"}', values: 1213200x180}
+    alert_rule_test:
+      - {eval_time: 80m, alertname: XmppAcmeFails}
+      - eval_time: 100m
+        alertname: XmppAcmeFails
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, name: a.test, severity: warning}
+            exp_annotations:
+              summary: The XMPP cluster xmpp has been unable to get or renew the certificate for a.test for an hour.
+              runbook_url: how-to/monitoring.md#xmppacmefails
+      - {eval_time: 150m, alertname: XmppAcmeCertificateExpires}
+      - eval_time: 170m
+        alertname: XmppAcmeCertificateExpires
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, name: a.test, severity: critical}
+            exp_annotations:
+              summary: The certificate for a.test in the XMPP cluster xmpp cannot be renewed, and expires within a week.
+              runbook_url: how-to/monitoring.md#xmppacmecertificateexpires
+      - {eval_time: 60m, alertname: XmppDomainCertificateExpires}
+      - eval_time: 80m
+        alertname: XmppDomainCertificateExpires
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, domain: b.test, severity: warning}
+            exp_annotations:
+              summary: The certificate of the domain b.test in the XMPP cluster xmpp expires within two weeks.
+              runbook_url: how-to/monitoring.md#xmppdomaincertificateexpires
 
   # The operator's pods are gone, and their metrics with them.
   - interval: 1m

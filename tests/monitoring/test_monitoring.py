@@ -29,8 +29,8 @@ DASHBOARD = json.loads((FILES / "dashboard.json").read_text())
 ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operator": ".*"}
 #: Series that a cluster has only after a fault, or after days: their queries must be right, but may find nothing.
 RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
-#: The demo has no user directory, and so lacks this metric. tests/interop/test_ldap.py checks its name and its values.
-OF_DIRECTORIES = {"xmpp_directory_failing"}
+#: The demo has no user directory, no ACME and no certificate of a domain. Tests in tests/interop read these metrics from real nodes.
+UNUSED = {"xmpp_directory_failing", "xmpp_acme_failing", "xmpp_acme_certificate_expiry_seconds", "xmpp_domain_certificate_expiry_seconds"}
 #: Jitsi is set up in the demo, and none of its programs runs.
 FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.
@@ -166,7 +166,7 @@ def test_each_query_of_the_dashboard_finds_something(ask: Callable[[str], list[d
 
 @pytest.mark.parametrize(("alert", "expression"), rules())
 def test_each_alert_asks_for_metrics_that_there_are_and_is_silent(ask: Callable[[str], list[dict]], alert: str, expression: str) -> None:
-    for name in set(re.findall(r"xmpp_[a-z_]+(?=[ )\[{]|$)", expression)) - {"xmpp_cluster", *OF_DIRECTORIES}:
+    for name in set(re.findall(r"xmpp_[a-z_]+(?=[ )\[{]|$)", expression)) - {"xmpp_cluster", *UNUSED}:
         assert ask(name), name
     assert bool(ask(expression)) == (alert in FIRING)
 

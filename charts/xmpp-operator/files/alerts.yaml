@@ -110,6 +110,27 @@ groups:
         annotations:
           summary: The {{ $labels.certificate }} certificate of the XMPP node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           runbook_url: how-to/monitoring.md#xmppcertificateexpires
+      - alert: XmppDomainCertificateExpires
+        expr: max by (namespace, xmpp_cluster, domain) (xmpp_domain_certificate_expiry_seconds) - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the domain {{ $labels.domain }} in the XMPP cluster {{ $labels.xmpp_cluster }} expires within two weeks.
+          runbook_url: how-to/monitoring.md#xmppdomaincertificateexpires
+      - alert: XmppAcmeFails
+        expr: max by (namespace, xmpp_cluster, name) (xmpp_acme_failing and ignoring (name) xmpp_ready == 1) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP cluster {{ $labels.xmpp_cluster }} has been unable to get or renew the certificate for {{ $labels.name }} for an hour.
+          runbook_url: how-to/monitoring.md#xmppacmefails
+      - alert: XmppAcmeCertificateExpires
+        expr: max by (namespace, xmpp_cluster, name) (xmpp_acme_certificate_expiry_seconds and xmpp_acme_failing == 1 and ignoring (name) xmpp_ready == 1) - time() < 7 * 86400
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: The certificate for {{ $labels.name }} in the XMPP cluster {{ $labels.xmpp_cluster }} cannot be renewed, and expires within a week.
+          runbook_url: how-to/monitoring.md#xmppacmecertificateexpires
       - alert: XmppCertificateNotLoaded
         expr: increase(xmpp_reload_failures_total[1h]) > 0
         labels: {severity: warning}
@@ -145,12 +166,19 @@ groups:
           runbook_url: how-to/monitoring.md#xmppfederationportclosed
       # Among many links, one usually fails. Among one or two, it is a partner or an app server that matters.
       - alert: XmppFederationLinksFail
-        expr: max by (namespace, xmpp_cluster) (xmpp_federation_failing_links >= xmpp_federation_connected_links and xmpp_ready == 1) > 0
+        expr: max by (namespace, xmpp_cluster) (sum without (cause) (xmpp_federation_failed_links) >= xmpp_federation_connected_links and xmpp_ready == 1) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: At least half of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} are failing, and stanzas are queued.
+          summary: At least half of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} are failing.
           runbook_url: how-to/monitoring.md#xmppfederationlinksfail
+      # These failures return stanzas early, and leave established links connected. The alert lasts until the next stanza is likely.
+      - alert: XmppFederationAuthenticationFails
+        expr: max by (namespace, xmpp_cluster, cause) (max_over_time((4 * min_over_time(xmpp_federation_failed_links{cause=~"refused|certificate"}[3m]) > ignoring (cause) group_left () (xmpp_federation_connected_links and xmpp_ready == 1))[30m:1m]))
+        labels: {severity: warning}
+        annotations:
+          summary: More than a fifth of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} have failed to authenticate ({{ $labels.cause }}).
+          runbook_url: how-to/monitoring.md#xmppfederationauthenticationfails
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m

@@ -8,7 +8,7 @@
 
 mod acme;
 mod capacity;
-mod directory;
+mod domains;
 mod federation;
 mod health;
 mod jitsi;
@@ -33,7 +33,7 @@ use xmpp_core::error::StanzaCondition;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
-use self::directory::DirectoryMetrics;
+use self::domains::DomainMetrics;
 use self::federation::FederationMetrics;
 use self::health::HealthMetrics;
 use self::jitsi::JitsiMetrics;
@@ -112,7 +112,7 @@ pub struct Metrics {
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
-    directories: DirectoryMetrics,
+    domains: DomainMetrics,
     pub(crate) upload: upload::UploadMetrics,
     pub(crate) store: store::StoreMetrics,
     sessions: SessionMetrics,
@@ -209,7 +209,7 @@ impl Metrics {
             jitsi: JitsiMetrics::default(),
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
-            directories: DirectoryMetrics::default(),
+            domains: DomainMetrics::default(),
             upload: upload::UploadMetrics::default(),
             store: store::StoreMetrics::default(),
             sessions: SessionMetrics::default(),
@@ -252,7 +252,7 @@ impl Metrics {
         self.jitsi.observe(status.jitsi.as_ref());
         self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());
-        self.directories.observe(&status.domains);
+        self.domains.observe(&status.domains);
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);
         self.level.set(level.into());

@@ -28,6 +28,8 @@ pub struct FederationStatus {
     pub connected_links: u64,
     /// The number of links whose last attempt failed and that have queued stanzas.
     pub failing_links: u64,
+    /// By cause, the number of failing links and of those whose last attempt failed within five minutes, even if their queue was returned.
+    pub failed_links: BTreeMap<String, u64>,
     /// The stanzas that are queued for all remote servers.
     pub queue: QueueStatus,
     /// Up to ten of the failing links, longest queue first.

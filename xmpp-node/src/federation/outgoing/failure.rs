@@ -1,7 +1,9 @@
 //! Why a link could not be established.
 
 use std::fmt::Display;
+use std::io;
 
+use rustls::AlertDescription as Alert;
 use xmpp_core::router::LinkFault;
 use xmpp_node_api::admin::TrialStep;
 
@@ -43,6 +45,28 @@ impl Failure {
         }
     }
 
+    /// The refusal, if an error of the socket is a TLS alert against our certificate. With TLS 1.3, it arrives after the handshake.
+    pub(super) fn of_alert(error: &io::Error) -> Option<Self> {
+        let rustls::Error::AlertReceived(alert) =
+            error.get_ref()?.downcast_ref::<rustls::Error>()?
+        else {
+            return None;
+        };
+        let refusals = [
+            Alert::BadCertificate,
+            Alert::UnsupportedCertificate,
+            Alert::CertificateRevoked,
+            Alert::CertificateExpired,
+            Alert::CertificateUnknown,
+            Alert::CertificateRequired,
+            Alert::UnknownCA,
+        ];
+        let detail = format!("the server rejected our certificate with the TLS alert {alert:?}");
+        refusals
+            .contains(alert)
+            .then(|| Self::new(LinkFault::Refused, detail))
+    }
+
     /// Whether another attempt is unlikely to succeed, so that the queue is bounced early.
     pub(super) const fn is_permanent(&self) -> bool {
         matches!(
@@ -52,5 +76,23 @@ impl Failure {
                 | LinkFault::Certificate
                 | LinkFault::Refused
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_alert_against_our_certificate_is_a_refusal() {
+        let cause = |alert| {
+            let error = io::Error::new(
+                io::ErrorKind::InvalidData,
+                rustls::Error::AlertReceived(alert),
+            );
+            Failure::of_alert(&error).map(|it| it.cause)
+        };
+        assert_eq!(cause(Alert::UnknownCA), Some(LinkFault::Refused));
+        assert_eq!(cause(Alert::InternalError), None);
     }
 }

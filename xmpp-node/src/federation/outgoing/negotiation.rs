@@ -135,7 +135,11 @@ impl Stream {
                 None => {
                     self.framer.buffer().reserve(READ_BYTES);
                     let read = self.socket.read_buf(self.framer.buffer()).await;
-                    allowance = match read.map_err(|error| Failure::interrupted(step, error))? {
+                    let failed = |error| {
+                        Failure::of_alert(&error)
+                            .unwrap_or_else(|| Failure::interrupted(step, error))
+                    };
+                    allowance = match read.map_err(failed)? {
                         0 => return Err(Failure::interrupted(step, CONNECTION_CLOSED)),
                         bytes => allowance
                             .checked_sub(bytes)
@@ -224,9 +228,10 @@ async fn secure(
     let (remote, roots) = (remote.to_owned(), Arc::clone(&credentials.roots));
     let handshake = async move {
         let connected = TlsConnector::from(Arc::new(config)).connect(name, socket);
-        let socket = connected
-            .await
-            .map_err(|error| Failure::new(LinkFault::Tls, format!("TLS failed: {error}")))?;
+        let socket = connected.await.map_err(|error| {
+            Failure::of_alert(&error)
+                .unwrap_or_else(|| Failure::new(LinkFault::Tls, format!("TLS failed: {error}")))
+        })?;
         let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();
         trust::verify(chain, &remote, &roots)
             .map_err(|it| Failure::new(LinkFault::Certificate, format!("the certificate {it}")))?;

@@ -20,6 +20,8 @@ use crate::node::Node;
 
 /// The number of failing links that the status names.
 const SHOWN: usize = 10;
+/// How long a link without a queue counts as failed. An idle route stays for at least this time.
+const FAILED_MS: u64 = 5 * 60_000;
 
 /// For each certificate in use, whether the system CAs do not know its issuer.
 #[derive(Debug, Default)]
@@ -72,6 +74,7 @@ impl Node {
             received: totals.received,
             returned: totals.returned,
             refused: totals.refused,
+            failed_links: causes.clone().map(|it| (it, 0)).collect(),
             failures: causes.zip(totals.failures).collect(),
             spam_reports: spam_reports::reports(&router).len() as u64,
             has_abuse_address: contact_addresses::addresses(&router)
@@ -80,7 +83,14 @@ impl Node {
                 .is_some_and(|it| !it.is_empty()),
             ..FederationStatus::default()
         };
+        let now = Timestamp::now().unix_ms();
         for (_, session, route) in router.routes() {
+            if let Some(failure) = &route.failure
+                && (is_failing(session, route) || now < failure.at + FAILED_MS)
+                && let Some(count) = status.failed_links.get_mut(failure.cause.as_str())
+            {
+                *count += 1;
+            }
             status.links += 1;
             status.connected_links += u64::from(state(session, route) == LinkState::Connected);
             status.queue.stanzas += session.queue.len() as u64;

@@ -103,6 +103,13 @@ impl Collector for FederationMetrics {
                 MetricType::Counter,
             )?)?;
         }
+        let help = "Links whose last attempt failed, by cause, until five minutes after their queue was returned.";
+        let mut family =
+            encoder.encode_descriptor("federation_failed_links", help, None, MetricType::Gauge)?;
+        for (cause, count) in &status.failed_links {
+            ConstGauge::new(signed(*count))
+                .encode(family.encode_family(&[("cause", cause.as_str())])?)?;
+        }
         let help = "Failed connections to remote servers, by cause.";
         let mut family =
             encoder.encode_descriptor("federation_failures", help, None, MetricType::Counter)?;

@@ -118,7 +118,7 @@ impl Metrics {
         r.register_collector(Box::new(self.jitsi.clone()));
         r.register_collector(Box::new(self.federation.clone()));
         r.register_collector(Box::new(self.acme.clone()));
-        r.register_collector(Box::new(self.directories.clone()));
+        r.register_collector(Box::new(self.domains.clone()));
         r.register_collector(Box::new(self.upload.clone()));
         r.register_collector(Box::new(self.store.clone()));
         r.register_collector(Box::new(self.capacities.clone()));
