@@ -154,7 +154,7 @@ impl World {
         }
     }
 
-    /// Changes the links: `down`, `up`, `fail`, `too_large`, `greet` or `trial`.
+    /// Changes the links: `down`, `up`, `fail`, `too_large`, `turns`, `greet` or `trial`.
     pub(super) fn link(&mut self, what: &str, choices: &mut Choices<'_>) {
         let (local, remote) = ("a.test", "away.test");
         match what {
@@ -173,12 +173,12 @@ impl World {
                 let (local, remote) = (local.to_owned(), remote.to_owned());
                 self.step(route, RouteStep::Trial { local, remote });
             }
-            _ => self.fail(what == "too_large", choices),
+            _ => self.report(what, choices),
         }
     }
 
-    /// Lets the link of a route with a queue fail, or refuse the first stanza.
-    fn fail(&mut self, is_too_large: bool, choices: &mut Choices<'_>) {
+    /// Lets the link of a route with a queue fail, refuse the first stanza, or sort the queue.
+    fn report(&mut self, what: &str, choices: &mut Choices<'_>) {
         let waiting = self.router.routes().filter(|it| !it.1.queue.is_empty());
         let waiting: Vec<_> = waiting
             .map(|(id, it, _)| (id, it.queue.confirmed(), it.queue.len()))
@@ -187,12 +187,16 @@ impl World {
             return;
         };
         let stream = self.connect(route);
-        let step = match is_too_large {
-            true => RouteStep::TooLarge {
+        let step = match what {
+            "too_large" => RouteStep::TooLarge {
                 stream,
                 position: confirmed + 1,
             },
-            false => RouteStep::Failed {
+            "turns" => RouteStep::Turns {
+                stream,
+                written: confirmed + choices.below(queued + 1) as u64,
+            },
+            _ => RouteStep::Failed {
                 stream,
                 cause: *choices.pick(&LinkFault::ALL),
                 detail: "ä".repeat(choices.below(2) * 150),

@@ -354,6 +354,12 @@ fn of<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Registration] {
     router.user_state(THIS, user).map_or(&[], |it| &it.0)
 }
 
+/// The number of the registration, if this stanza of the server is a notification.
+pub(crate) fn registration_of(stanza: &RoutedStanza) -> Option<u64> {
+    let request = Some(stanza).filter(|it| it.kind == Kind::Iq && it.answerable)?;
+    registration::number_in(&request.id()?)
+}
+
 fn find(router: &Router, number: u64) -> Option<(Jid, &Registration)> {
     let user = Jid::from_normalized(router.state(THIS).users.get(&number)?).ok()?;
     let registration = of(router, user.entity()?)

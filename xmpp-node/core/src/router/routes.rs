@@ -7,6 +7,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `sending` | chooses the route of a stanza, and queues it |
+//! | `senders` | the turns of senders on a link, and their shares of the space |
 //! | `receiving` | stanzas from other servers |
 //! | `link` | how nodes claim routes, and what follows from a failed link |
 //! | `failure` | the causes of failures, the back-off, and when a route gives up |
@@ -18,6 +19,7 @@ mod bounces;
 mod failure;
 mod link;
 mod receiving;
+mod senders;
 mod sending;
 mod table;
 mod trimming;

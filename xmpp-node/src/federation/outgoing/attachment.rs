@@ -69,6 +69,12 @@ impl<'a> Attachment<'a> {
         self.propose(RouteStep::TooLarge { stream, position });
     }
 
+    /// Sorts the stanzas after `written` so that their senders take turns. Returns the number of the request.
+    pub(super) fn turns(&self, written: u64) -> u64 {
+        let stream = self.stream;
+        self.propose(RouteStep::Turns { stream, written })
+    }
+
     /// Gives the route up after a failure. `written` is the last position that may have reached the peer.
     pub(super) fn fail(mut self, cause: LinkFault, detail: String, written: u64) {
         self.is_released = true;

@@ -9,6 +9,7 @@
 //! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives, in bursts of up to 2 MiB.
 
 mod filling;
+mod turns;
 
 use std::io;
 use std::time::Duration;
@@ -22,6 +23,7 @@ use xmpp_core::stream::confirmation::Mode;
 use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
 
+use self::turns::Turns;
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, READ_BYTES, Stream, TOO_MUCH_DATA, next_step};
 use crate::connection::{Completer, Outgoing};
@@ -52,6 +54,7 @@ struct Link<'a> {
     out: Outgoing,
     is_flushed: bool,
     in_flight: InFlight,
+    turns: Turns,
     epoch: u32,
     start: Instant,
     /// The queue has more than was written.
@@ -92,6 +95,7 @@ pub(super) async fn serve(
         out: Outgoing::default(),
         is_flushed: true,
         in_flight: InFlight::new(negotiated.mode, confirmed),
+        turns: Turns::default(),
         epoch,
         start: Instant::now(),
         has_more: true,
@@ -168,7 +172,7 @@ impl Link<'_> {
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
             if self.closing.is_none() && attachment.links.contact.is_open() {
-                self.fill(&router, session, now);
+                self.fill_in_turns(&router, session, now);
             }
             self.has_more = session.queue.end() > self.in_flight.written();
             self.completer.take_if(|_| !self.has_more);

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use xmpp_core::modules::federation::Change;
-use xmpp_core::router::{Command, StanzaPacker};
+use xmpp_core::router::{Command, OnConflict, SessionId, StanzaPacker};
 
-use self::cluster::{Cluster, LOCAL, REMOTE, tls_for};
+use self::cluster::{Cluster, LOCAL, REMOTE, packed, tls_for};
 use self::network::Listener;
 use crate::connection::Welcome;
 
@@ -60,13 +60,61 @@ async fn a_burst_arrives_once_with_few_requests_and_the_idle_link_closes() {
         assert!(cluster.until(|| cluster.server().is_none()).await > seconds(590));
         let world = cluster.network.world();
         assert_eq!((world.dialled.len(), world.closing_tags), (1, 1));
-        assert!(world.requests <= 5, "{}", world.requests);
+        // The first requests come more often, while the window grows.
+        assert!(world.requests <= 10, "{}", world.requests);
         assert_eq!(
             world.messages[0].child_count(),
             1,
             "no stanza-id and no delay"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_burst_to_a_server_that_throttles_hardly_delays_another_user() {
+    for features in [SM, ""] {
+        let cluster = federated(features).await;
+        cluster.network.world().rate = Some(30);
+        let session = SessionId(2);
+        cluster.propose(&Command::PutUser {
+            name: "cat",
+            expected: 0,
+            sealed: b"",
+            most: 2,
+        });
+        let stream = cluster.propose(&Command::BindResource {
+            session,
+            username: "cat",
+            generation: 1,
+            resource: "r",
+            on_conflict: OnConflict::Replace,
+            most: 1,
+        });
+        cluster.send(0..300, &"x".repeat(3000)).await;
+        for id in 1000..1003 {
+            sleep(seconds(3)).await;
+            let text = format!(
+                "<message from='cat@{LOCAL}/r' to='bob@{REMOTE}' id='{id}'><body>hi</body></message>"
+            );
+            let (command, raw) = packed(&text, REMOTE).finish(session, stream);
+            cluster.links().proposals.push(command, raw);
+            let delay = cluster.until(|| cluster.received().contains(&id)).await;
+            assert!(delay < seconds(2), "{delay:?}");
+        }
+        assert!(cluster.drained().await < seconds(22), "the link stays busy");
+        let mut received = cluster.received();
+        received.retain(|it| *it < 1000);
+        assert_eq!(received, Vec::from_iter(0..300));
+        assert_eq!(cluster.network.world().dialled.len(), 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_cannot_answer_pings_gets_a_burst_on_the_first_link() {
+    let cluster = federated("").await;
+    cluster.network.world().way_back = None;
+    cluster.send(0..100, &"x".repeat(3000)).await;
+    assert!(cluster.until(|| cluster.received().len() == 100).await < seconds(7));
 }
 
 #[tokio::test(start_paused = true)]

@@ -60,8 +60,8 @@ pub(super) fn claim_place(
     let Some(room) = find_room(cx, request.room).filter(|_| is_remote(cx, &request.from)) else {
         return Ok(());
     };
-    // Joins cause a quadratic number of presences, and a full route loses all its occupants.
-    if !cx.has_space_for_occupant(request.room.domain(), request.from.domain()) {
+    // Joins cause a quadratic number of presences, and a room that exceeds its share of a route loses its occupants there.
+    if !cx.has_space_for_occupant(request.room, request.from.domain()) {
         return Err(cx.exceeds("Too much room traffic waits for your server. Try again later"));
     }
     let affiliation = request.affiliation(cx);

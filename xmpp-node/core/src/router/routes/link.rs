@@ -1,7 +1,8 @@
 //! How nodes claim routes, and what follows from a link that has failed.
 //!
 //! Any ready node may claim a route that has stanzas and no link. The first claim for the current epoch wins. Positions in the queue
-//! change only while no node is attached, and then the epoch rises, which also voids the pings that are under way.
+//! change only while no node is attached, and then the epoch rises, which also voids the pings that are under way. The exception is
+//! [`RouteStep::Turns`], by which the attached node itself asks for a new order of what it has not written.
 //!
 //! A stanza that was written and not confirmed is written again on the next link. So that this ends, the failed links on which the
 //! first stanza was written are counted:
@@ -59,6 +60,13 @@ pub enum RouteStep {
         /// The remote domain.
         remote: String,
     },
+    /// The link has fallen behind, so the senders of the unwritten stanzas take turns. The node writes nothing until this is applied.
+    Turns {
+        /// The claim.
+        stream: u64,
+        /// The last position in the queue that was written.
+        written: u64,
+    },
 }
 
 impl Router {
@@ -97,6 +105,7 @@ impl Router {
             RouteStep::Established { stream }
             | RouteStep::Failed { stream, .. }
             | RouteStep::TooLarge { stream, .. }
+            | RouteStep::Turns { stream, .. }
                 if !serves(stream) => {}
             RouteStep::Established { .. } => {
                 if let Some(route) = self.route_mut(id) {
@@ -110,6 +119,10 @@ impl Router {
                 written,
                 ..
             } => self.fail_route(id, at.node, (cause, detail), written, context),
+            RouteStep::Turns { written, .. } => {
+                self.sort_by_turns(id, written);
+                context.events.push(ApplyEvent::Session(id));
+            }
             RouteStep::TooLarge { position, .. } => {
                 self.confirm_route(id, position.saturating_sub(1), context);
                 let error = (
@@ -149,11 +162,7 @@ impl Router {
         if self.has_leases() {
             self.end_leases(id, upto);
         }
-        let confirmed = self.change_route_queue(id, |queue| {
-            let before = queue.confirmed();
-            (queue.confirm(upto), queue.confirmed() - before)
-        });
-        let Some((gone, count @ 1..)) = confirmed else {
+        let Some((gone, count @ 1..)) = self.pop_routed(id, upto) else {
             return;
         };
         self.ledger.delivered += gone.originals;

@@ -7,6 +7,7 @@
 //! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside the space of users. The routes to one
 //! registered domain may hold as much as is still free of three quarters of it, and the last quarter is for domains with short queues.
 //! Rooms may fill four fifths of that space. The rest is for direct messages, and for telling occupants that they have left.
+//! Each sender has a share of these limits: see `senders`.
 
 use super::domain_of;
 use crate::error::StanzaCondition;
@@ -79,11 +80,8 @@ impl Router {
         let Some((id, session)) = id.and_then(|id| Some((id, self.sessions.get(&id)?))) else {
             return Err(item);
         };
-        let (own, cost) = (own_load(session), item.cost());
-        // One user with many contacts there must not take the space of replies and rooms.
-        let is_displaced =
-            !item.original && !fits_halves(session, &self.limits, own, cost, 2) && is_status(&item);
-        if is_displaced || !fits(session, &self.limits, self.level, &item) {
+        let cost = item.cost();
+        if !fits(session, &self.limits, self.level, &item) || !self.has_share_in_routes(id, &item) {
             return Err(item);
         }
         let event = match session.attached {
@@ -98,6 +96,7 @@ impl Router {
         context.traffic.queued += 1;
         context.traffic.queued_bytes += cost;
         self.queued_bytes += cost - self.copies.add(&item);
+        self.routes.senders.add(&item);
         self.change_route_queue(id, |queue| queue.push(item));
         if let Some(route) = self.route_mut(id) {
             route.is_held = false;
@@ -117,17 +116,18 @@ impl Router {
             && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)
     }
 
-    /// Whether the route of a room service has so much space that another occupant displaces none of those that it has.
-    pub(crate) fn has_space_for_occupant(&self, service: &str, remote: &str) -> bool {
-        let id = SessionId::of_route(service, remote);
+    /// Whether the route of a room has so much space that another occupant displaces none of those that it has.
+    pub(crate) fn has_space_for_occupant(&self, room: BareJid<'_>, remote: &str) -> bool {
+        let id = SessionId::of_route(room.domain(), remote);
         self.sessions.get(&id).is_none_or(|it| {
             fits_halves(it, &self.limits, own_load(it), 0, 2)
                 && self.has_space_in_routes(id, self.held_for(id))
+                && self.has_spare_share(id, room.as_str())
         })
     }
 
     /// The bytes that wait for the registered domain of a route.
-    fn held_for(&self, id: SessionId) -> u64 {
+    pub(super) fn held_for(&self, id: SessionId) -> u64 {
         let name = self.sessions.get(&id).map_or("", |it| it.name.as_str());
         self.routes.bytes_of(registered_domain(name))
     }
@@ -153,7 +153,6 @@ impl Effects<'_> {
         let mut item = Item::for_all(stanza.clone(), position, self.now());
         item.recipient = Some(Box::new(to.clone()));
         let fits = self.has_space_for_broadcast(id, stanza, position)
-            && self.has_space_in_routes(id, item.cost() + self.held_for(id) / 2)
             && self.router.enqueue_routed(id, item, self.context).is_ok();
         self.router.ledger.replies += u64::from(fits);
         fits

@@ -15,11 +15,13 @@ use std::io;
 
 use serde::{Deserialize, Serialize};
 
+use super::senders::Senders;
 use super::{HOUR, MINUTE, REMEMBERED, Route, RouteTotals};
 use crate::jid::Jid;
 use crate::module::Event;
 use crate::modules::SessionSlots;
 use crate::modules::federation::{self, Access, registered_domain};
+use crate::router::sessions::queue::Gone;
 use crate::router::snapshot::malformed;
 use crate::router::{
     BridgeLimits, Budget, Context, CounterBase, Digest, Party, Queue, Router, Session, SessionId,
@@ -30,6 +32,8 @@ use crate::router::{
 pub const MAX_ROUTES: usize = 8192;
 /// The routes that one sender may open in an hour, and the same while more than half of all places are taken.
 const OPENED: [u64; 2] = [512, 64];
+/// One registered domain may have this part of the free places.
+const DOMAIN_SHARE: usize = 8;
 /// The least time for which a route stays.
 const LINGER: u64 = 5 * MINUTE;
 /// The routes that one command looks at to find idle ones.
@@ -45,6 +49,7 @@ pub(in crate::router) struct Routes {
     bytes: Tally,
     /// The bytes in all queues, and the part of them that is not shared with other queues.
     sizes: (u64, u64),
+    pub(super) senders: Senders,
     pub(super) history: History,
 }
 
@@ -101,6 +106,7 @@ impl Routes {
         let domain = registered_domain(session.name.as_str());
         self.counts.change_named(domain, (0, 1));
         self.resize(domain, (0, 0), sizes(&session.queue));
+        session.queue.items().for_each(|it| self.senders.add(it));
     }
 
     fn resize(&mut self, registered: &str, before: (u64, u64), after: (u64, u64)) {
@@ -130,7 +136,7 @@ impl Router {
         self.routes.history.totals
     }
 
-    /// The only way to change the queue of a route.
+    /// The only way to change the queue of a route. The caller updates [`Routes::senders`].
     pub(super) fn change_route_queue<T>(
         &mut self,
         id: SessionId,
@@ -144,9 +150,23 @@ impl Router {
         Some(done)
     }
 
+    /// Removes the items up to a position, and also returns their number.
+    pub(super) fn pop_routed(&mut self, id: SessionId, upto: u64) -> Option<(Gone, u64)> {
+        let queue = &self
+            .sessions
+            .get(&id)
+            .filter(|it| it.route.is_some())?
+            .queue;
+        let before = queue.confirmed();
+        for (item, _) in queue.items().zip(before..upto) {
+            self.routes.senders.remove(item);
+        }
+        self.change_route_queue(id, |it| (it.confirm(upto), it.confirmed() - before))
+    }
+
     pub(super) fn has_space_for_route(&self, remote: &str) -> bool {
         let free = MAX_ROUTES.saturating_sub(self.route_count()) as u64;
-        self.routes.counts.named(registered_domain(remote)) < free / 8
+        self.routes.counts.named(registered_domain(remote)) < free / DOMAIN_SHARE as u64
     }
 
     /// Opens a route on behalf of the sender whose stanza is being applied. The error is a text for that sender.
@@ -165,7 +185,9 @@ impl Router {
         if history.opened.named(payer.name()) >= most {
             return Err("You have contacted too many new servers. Try again in an hour");
         }
-        self.evict_route(context);
+        // With fewer free places, no domain has a share.
+        let missing = (self.route_count() + DOMAIN_SHARE).saturating_sub(MAX_ROUTES);
+        self.evict_routes(1 + missing, context);
         let id = self
             .has_space_for_route(remote)
             .then(|| self.open_route(local, remote, context));
@@ -181,7 +203,7 @@ impl Router {
 
     /// Opens a route for stanzas from a stream that its node has admitted. They are lost without one, so no limit applies.
     pub(super) fn open_for_receiver(&mut self, local: &str, remote: &str, context: &mut Context) {
-        self.evict_route(context);
+        self.evict_routes(1, context);
         self.open_route(local, remote, context);
     }
 
@@ -190,7 +212,7 @@ impl Router {
             Some(route) => route.used = context.stamp,
             None => {
                 if federation::access(self, local, remote) != Access::Closed {
-                    self.evict_route(context);
+                    self.evict_routes(1, context);
                     if self.route_count() < MAX_ROUTES {
                         self.open_route(local, remote, context);
                     }
@@ -235,17 +257,19 @@ impl Router {
         Some(id)
     }
 
-    /// Ends an idle route if there are many. Those that were never reached are due first.
-    fn evict_route(&mut self, context: &mut Context) {
+    /// Ends up to `count` idle routes if there are many. Those that were never reached are due first.
+    fn evict_routes(&mut self, count: usize, context: &mut Context) {
         if self.route_count() < MAX_ROUTES / 4 * 3 {
             return;
         }
-        let idle = self
+        let idle: Vec<SessionId> = self
             .routes()
             .take(SCANNED)
-            .find(|(_, session, route)| is_idle(session) && route.used + MINUTE <= context.stamp)
-            .map(|(id, ..)| id);
-        if let Some(id) = idle {
+            .filter(|(_, session, route)| is_idle(session) && route.used + MINUTE <= context.stamp)
+            .map(|(id, ..)| id)
+            .take(count)
+            .collect();
+        for id in idle {
             self.end_route(id, context);
         }
     }

@@ -73,6 +73,7 @@ impl Router {
             }
         });
         self.release(&gone);
+        taken.iter().for_each(|it| self.routes.senders.remove(it));
         if let Some(session) = self.sessions.get_mut(&id)
             && let Some(route) = &mut session.route
         {
@@ -91,12 +92,11 @@ impl Router {
         error: (StanzaCondition, &str),
         context: &mut Context,
     ) {
-        let taken = self.change_route_queue(id, |queue| {
-            let first = queue.items().next().cloned();
-            let first = first.filter(|_| queue.confirmed() + 1 == position)?;
-            Some((first, queue.confirm(position)))
-        });
-        if let Some((item, gone)) = taken.flatten() {
+        let queue = self.sessions.get(&id).map(|it| &it.queue);
+        let queue = queue.filter(|it| it.confirmed() + 1 == position);
+        if let Some(item) = queue.and_then(|it| it.items().next().cloned())
+            && let Some((gone, _)) = self.pop_routed(id, position)
+        {
             self.release(&gone);
             self.return_routed(id, &[item], error, context);
         }

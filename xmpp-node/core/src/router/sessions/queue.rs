@@ -43,7 +43,7 @@ pub(crate) struct Load {
 
 impl Load {
     /// An item, if it is among those that are counted.
-    fn of(item: &Item, counted: bool) -> Self {
+    pub(crate) fn of(item: &Item, counted: bool) -> Self {
         let stanzas = u64::from(counted);
         let bytes = stanzas * item.cost();
         Self { stanzas, bytes }
@@ -348,12 +348,9 @@ impl Queue {
             return;
         }
         for item in Arc::make_mut(&mut self.items) {
-            if item.index > index {
-                break;
-            }
             // What all occupants of a room get never shared the memory of a batch, and a copy for each queue would take
             // more.
-            if item.index > self.unpinned.0 && !item.shared {
+            if (self.unpinned.0 + 1..=index).contains(&item.index) && !item.shared {
                 item.stanza.bytes = Bytes::copy_from_slice(&item.stanza.bytes);
             }
         }

@@ -44,8 +44,11 @@ impl Effects<'_> {
                 leased = Some(session.name.clone());
             }
         }
-        if self.router.enqueue(to, item, self.context).is_err() {
+        if let Err(item) = self.router.enqueue(to, item, self.context) {
             return Err(self.exceeds(match self.has_space_in_state(to, cost, true) {
+                true if self.is_route(to) && !self.has_share_in_routes(to, &item) => {
+                    "The share of one sender in the queues for other servers is used up"
+                }
                 true => "The queue of the recipient is full",
                 false if self.is_route(to) => {
                     "The share of the remote domain in the budget `routes` is used up"

@@ -1,8 +1,10 @@
 //! Routes to other servers. The tests of each subject are in the files of this folder.
 
 mod bounces;
+mod eviction;
 mod links;
 mod policy;
+mod senders;
 mod shares;
 mod state;
 

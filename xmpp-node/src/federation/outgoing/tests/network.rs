@@ -4,10 +4,12 @@ use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use rustls::ServerConfig;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
+use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
@@ -46,6 +48,8 @@ pub(super) struct World {
     /// After so many messages in all, the server drops the connection, or stops reading it.
     pub(super) cuts_at: Option<usize>,
     pub(super) stalls_at: Option<usize>,
+    /// The bytes that the server reads in a millisecond, if it throttles.
+    pub(super) rate: Option<u64>,
     pub(super) messages: Vec<Element>,
     pub(super) requests: usize,
     pub(super) closing_tags: usize,
@@ -92,6 +96,10 @@ impl MockNetwork {
         self.authenticate(&mut peer).await?;
         let mut handled = 0;
         while let Frame::Element(element) = peer.frame().await? {
+            let rate = self.world().rate;
+            if let Some(rate) = rate {
+                sleep(Duration::from_millis(element.bytes().len() as u64 / rate)).await;
+            }
             let answer = self.world().handle(&element, &mut handled);
             peer.write(&answer).await?;
             let (is_cut, is_stalled) = {

@@ -330,7 +330,7 @@ fn a_stalled_server_slows_nobody_and_loses_its_occupants() {
 fn a_wave_of_joins_from_one_server_is_refused_before_it_displaces_occupants() {
     let mut place = Place::open(Limits {
         queue_stanzas: 50,
-        queue_bytes: 64 << 10,
+        queue_bytes: 176 << 10,
         ..Limits::default()
     });
     for number in 0..30 {
@@ -365,6 +365,57 @@ fn room_traffic_leaves_space_for_last_presences_and_direct_messages() {
     assert_eq!(place.harness.routed(DOMAIN, REMOTE).len(), 1);
     let sent = place.routed(REMOTE);
     assert_eq!(sent.iter().filter(|it| it.ends_with("110 333")).count(), 8);
+}
+
+#[test]
+fn a_busy_room_removes_no_occupants_of_other_rooms_and_does_not_delay_them() {
+    let mut limits = [Limits::default(); 2];
+    (limits[0].state_bytes, limits[1].queue_bytes) = (4 << 20, 256 << 10);
+    for limits in limits {
+        let (mut place, den) = (Place::open(limits), format!("den@{ROOMS}"));
+        place.presence("bob", &format!("{den}/bob"), X);
+        let (owner, form) = (ns::MUC_OWNER, "<x xmlns='jabber:x:data' type='submit'/>");
+        place.answer(
+            "bob",
+            "set",
+            &den,
+            &format!("<query xmlns='{owner}'>{form}</query>"),
+        );
+        place.receive(EVE, "presence", &format!("to='{den}/eve'>{X}"));
+        assert!(place.admits(EVE));
+        place.enter("cat");
+        for (number, user) in ["ann", "cat"].into_iter().cycle().enumerate() {
+            if !place.nicks().contains(&"eve") {
+                break;
+            }
+            place.chat(user, &format!("{number}{}", "x".repeat(2000)));
+            place.forget();
+        }
+        place.arrive(MAX);
+        assert_eq!(place.nicks(), ["ann", "cat"], "the room is still busy");
+
+        let body = format!("<body>{}</body>", "y".repeat(5000));
+        place.say(
+            "bob",
+            "message",
+            &format!("to='{den}' type='groupchat'>{body}"),
+        );
+        place.receive(MAX, "presence", &format!("to='{den}/max'>{X}"));
+        let room = place.harness.router.room("den").expect("a room");
+        assert_eq!(room.occupants.len(), 3);
+
+        let split = |place: &Place| -> (Vec<String>, Vec<String>) {
+            let all = place.harness.routed(ROOMS, REMOTE).into_iter();
+            all.partition(|it| it.contains(&den))
+        };
+        let (before, route) = (split(&place), SessionId::of_route(ROOMS, REMOTE));
+        let stream = place.harness.claim_route(1, route);
+        let turns = RouteStep::Turns { stream, written: 0 };
+        place.harness.step_route(1, route, turns);
+        assert_eq!(split(&place), before, "each room keeps its order");
+        let sorted = place.harness.routed(ROOMS, REMOTE);
+        assert!(sorted[..4].iter().any(|it| it.contains(&body)));
+    }
 }
 
 #[test]

@@ -43,14 +43,16 @@ fn a_server_that_takes_no_replies_leaves_space_for_others_with_all_its_subdomain
     let id = "i".repeat(2000);
     for number in 0..40 {
         let from = format!("{number}.spam.test");
-        let ping = format!("<iq from='{from}' to='{DOMAIN}' type='get' id='{id}'>{PING}</iq>");
+        // Each reply has another sender, so that the share of one sender is not the limit.
+        let ping =
+            format!("<iq from='{from}' to='u{number}@{DOMAIN}' type='get' id='{id}'>{PING}</iq>");
         place
             .harness
             .receive_on(1, (DOMAIN, &from), &[ping.as_str(); 20]);
     }
     let router = &place.harness.router;
     let Budget { used, limit } = router.route_budget();
-    assert!((limit / 3..=limit * 2 / 5).contains(&used), "{used}");
+    assert!((limit / 4..=limit * 3 / 8).contains(&used), "{used}");
     assert_eq!(router.state_budget().used, 0, "users lose no space");
     send_all(&mut place, "ann", (0..20).map(|_| large(&full("ann"), BOB)));
     assert_eq!(queued(&place, REMOTE).len(), 20);

@@ -1,10 +1,13 @@
 //! Tracks the stanzas that were written to another server and are not confirmed, and decides when to ask for confirmation.
 //!
 //! Each answer becomes a command, and a ping also costs the peer a stanza in each direction. So one request covers all stanzas of 100 ms
-//! (XEP-0198) or 500 ms (pings), or 64 KiB. An unanswered request is repeated every 5 s.
+//! (XEP-0198) or 500 ms (pings), or half a window up to 64 KiB. An unanswered request is repeated every 5 s.
 //!
 //! Servers throttle their peers, to 30 kB/s in Prosody's example configuration. The timeout therefore grows with the bytes that the peer must
-//! read before the next request, and restarts with each confirmation. At most 512 KiB and one stanza are in flight.
+//! read before the next request, and restarts with each confirmation.
+//!
+//! No stanza can overtake those in flight. So the *window* is what the peer has confirmed in the last second, from 32 to 512 KiB, and one
+//! more stanza. It doubles with each round trip to a fast peer. A peer that answers no pings gets the maximum, since its rate is unknown.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -29,6 +32,10 @@ pub struct InFlight {
     ask_at: Duration,
     /// The time of the last confirmation, or of the first stanza after everything was confirmed.
     progress_at: Duration,
+    /// The time and the bytes of each confirmation within [`RATE_PERIOD`], and their sum.
+    recent: VecDeque<(Duration, usize)>,
+    recent_bytes: usize,
+    window: usize,
 }
 
 impl InFlight {
@@ -46,6 +53,9 @@ impl InFlight {
             unasked_bytes: 0,
             ask_at: Duration::ZERO,
             progress_at: Duration::ZERO,
+            recent: VecDeque::new(),
+            recent_bytes: 0,
+            window: MIN_WINDOW,
         }
     }
 
@@ -64,7 +74,7 @@ impl InFlight {
     /// Whether another stanza may be written.
     #[must_use]
     pub const fn has_room(&self) -> bool {
-        self.bytes < MAX_BYTES
+        self.bytes < self.window
     }
 
     /// The next stanza, of this size, was written.
@@ -94,8 +104,8 @@ impl InFlight {
 
     /// Whether a request is due. If so, the caller must write one after the stanzas that it has reported.
     pub fn take_request(&mut self, now: Duration) -> bool {
-        let is_due =
-            !self.is_empty() && (now >= self.ask_at || self.unasked_bytes >= REQUEST_BYTES);
+        let is_enough = self.unasked_bytes >= REQUEST_BYTES.min(self.window / 2);
+        let is_due = !self.is_empty() && (now >= self.ask_at || is_enough);
         if is_due {
             (self.asked, self.unasked_bytes) = (self.written(), 0);
             self.ask_at = now + REPEAT;
@@ -126,8 +136,9 @@ impl InFlight {
         time_to_read(self.bytes)
     }
 
-    /// The peer has received everything up to `position`.
+    /// The peer has received everything up to `position`. This also updates the window, so call it before writing.
     pub fn confirm(&mut self, position: u64, now: Duration) {
+        let before = self.bytes;
         while self.confirmed < position
             && let Some(size) = self.sizes.pop_front()
         {
@@ -139,6 +150,24 @@ impl InFlight {
         if self.confirmed >= self.asked {
             self.ask_at = self.ask_at.min(now + self.delay());
         }
+        self.resize_window(before - self.bytes, now);
+    }
+
+    fn resize_window(&mut self, confirmed: usize, now: Duration) {
+        if confirmed > 0 {
+            self.recent.push_back((now, confirmed));
+            self.recent_bytes += confirmed;
+        }
+        while let Some((_, bytes)) = self.recent.pop_front_if(|(at, _)| *at + RATE_PERIOD <= now) {
+            self.recent_bytes -= bytes;
+        }
+        let is_silent = self.mode == Mode::Plain
+            && !self.is_empty()
+            && now >= self.progress_at + SILENCE + time_to_read(self.largest);
+        self.window = match is_silent {
+            true => MAX_WINDOW,
+            false => self.recent_bytes.clamp(MIN_WINDOW, MAX_WINDOW),
+        };
     }
 
     /// The peer sent `<a h='…'/>`. Returns the position that this confirms, if it is a later one.
@@ -168,7 +197,11 @@ fn time_to_read(bytes: usize) -> Duration {
     Duration::from_millis(bytes as u64 / SLOWEST_BYTES_PER_MS)
 }
 
-const MAX_BYTES: usize = 512 << 10;
+const MIN_WINDOW: usize = 32 << 10;
+const MAX_WINDOW: usize = 512 << 10;
+const RATE_PERIOD: Duration = Duration::from_secs(1);
+/// Even the slowest peer reaches the first ping in this time. It is shorter than [`REPEAT`], whose timer wakes the link.
+const SILENCE: Duration = Duration::from_secs(4);
 const REQUEST_BYTES: usize = 64 << 10;
 const ACK_DELAY: Duration = Duration::from_millis(100);
 const PING_DELAY: Duration = Duration::from_millis(500);
@@ -205,17 +238,37 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_burst_has_a_request_every_64_kib_and_stops_at_512() {
-        let mut flight = InFlight::new(Mode::Plain, 0);
-        let mut requests = Vec::new();
+    /// Fills the window after a confirmation of so many stanzas. Returns the KiB written, and the number of requests.
+    fn fill(flight: &mut InFlight, confirmed: u64, now: u64) -> (u64, usize) {
+        flight.confirm(confirmed, ms(now));
+        let (before, mut requests) = (flight.written(), 0);
         while flight.has_room() {
-            flight.wrote(1024, ms(1));
-            requests.extend(flight.take_request(ms(1)).then(|| flight.written()));
+            flight.wrote(1024, ms(now));
+            requests += usize::from(flight.take_request(ms(now)));
         }
-        assert_eq!(requests, [64, 128, 192, 256, 320, 384, 448, 512]);
-        flight.confirm(64, ms(2));
-        assert!(flight.has_room());
+        (flight.written() - before, requests)
+    }
+
+    #[test]
+    fn the_window_grows_for_a_fast_peer_and_shrinks_for_a_slow_one() {
+        let mut flight = InFlight::new(Mode::Managed, 0);
+        let rounds = [0, 10, 20, 30, 40, 50, 60, 1500].map(|now| fill(&mut flight, u64::MAX, now));
+        assert_eq!(rounds.map(|it| it.0), [32, 32, 64, 128, 256, 512, 512, 512]);
+        assert_eq!(rounds.map(|it| it.1), [2, 2, 2, 2, 4, 8, 8, 8]);
+        let written = flight.written();
+        assert_eq!(fill(&mut flight, written - 16, 20_000).0, 480);
+        assert_eq!(fill(&mut flight, written, 22_000).0, 0);
+        flight.confirm(u64::MAX, ms(40_000));
+        assert_eq!(fill(&mut flight, 0, 41_000).0, 32);
+    }
+
+    #[test]
+    fn only_a_peer_that_answers_no_ping_gets_the_maximum_window_without_a_confirmation() {
+        for (mode, later) in [(Mode::Plain, 480), (Mode::Managed, 0)] {
+            let mut flight = InFlight::new(mode, 0);
+            let written = [0, 4000, 5000].map(|now| fill(&mut flight, 0, now).0);
+            assert_eq!(written, [32, 0, later]);
+        }
     }
 
     #[test]

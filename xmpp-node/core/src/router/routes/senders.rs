@@ -1,0 +1,164 @@
+//! Divides links and the space of routes among senders.
+//!
+//! A *sender* is a bare JID, so a room with all its occupants is one. Push notifications come from the domain, and have their
+//! registration as the sender. The protocol depends on no order between different senders (RFC 6120, 10.1).
+//!
+//! # Turns
+//! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind, its node proposes
+//! [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the unwritten stanzas so that senders alternate.
+//!
+//! # Shares
+//! What a sender has waiting counts twice against each limit of `sending`. So one sender fills at most 3/8 of a limit, and all heavy
+//! senders together leave its last quarter. In that quarter, a sender may have 1/64 of the free space. Accepted stanzas, room traffic
+//! and other stanzas of the server are counted separately, so a room that has used its share can still tell occupants that they have left.
+
+use std::collections::BTreeMap;
+
+use super::sending::is_status;
+use crate::modules::push;
+use crate::router::quota::own_load;
+use crate::router::{Budget, Item, Load, Router, Session, SessionId, checksum, checksum_numbers};
+use crate::shared_map::SharedMap;
+
+/// The bytes that a sender may write in one turn. A larger stanza takes several.
+const TURN_BYTES: u64 = 4 << 10;
+/// In the last quarter of a limit, the free space must be this many times what the sender has.
+const LIGHT_SHARE: u64 = 64;
+
+/// What each sender has in all routes together, by [`key`]. It follows from the queues.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Senders(SharedMap<u64, Load>);
+
+/// The space that an item takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Class {
+    Accepted,
+    Room,
+    /// See [`is_status`].
+    Status,
+    Other,
+}
+
+impl Senders {
+    pub(super) fn add(&mut self, item: &Item) {
+        let load = self.0.get_or_default(key_of(item));
+        *load = load.with(Load::of(item, true));
+    }
+
+    pub(super) fn remove(&mut self, item: &Item) {
+        let key = key_of(item);
+        if let Some(load) = self.0.get_mut(&key) {
+            *load = load.without(Load::of(item, true));
+            if load.stanzas == 0 {
+                self.0.remove(&key);
+            }
+        }
+    }
+
+    fn get(&self, key: u64) -> Load {
+        self.0.get(&key).copied().unwrap_or_default()
+    }
+}
+
+impl Session {
+    /// Whether the stanzas after this position in the queue of a route come from more than one sender.
+    #[must_use]
+    pub fn has_several_senders_after(&self, position: u64) -> bool {
+        let mut senders = self.queue.after(position).map(sender_of);
+        let first = senders.next();
+        senders.any(|it| Some(it) != first)
+    }
+}
+
+impl Router {
+    /// Sorts the stanzas after `written` by the bytes that their senders have before them in the queue.
+    pub(super) fn sort_by_turns(&mut self, id: SessionId, written: u64) {
+        let careful_until = self.route_mut(id).map_or(0, |it| it.careful_until);
+        let fixed = written.max(careful_until);
+        self.change_route_queue(id, |queue| {
+            let mut before = BTreeMap::<u64, u64>::new();
+            let mut turns = Vec::with_capacity(queue.len());
+            for (position, item) in (queue.confirmed() + 1..).zip(queue.take()) {
+                let bytes = before.entry(sender_of(&item)).or_default();
+                let turn = u64::from(position > fixed) * (*bytes / TURN_BYTES);
+                *bytes += item.cost();
+                turns.push((turn, item));
+            }
+            // The sort is stable, so the fixed stanzas keep their positions, and each sender its order.
+            turns.sort_by_key(|(turn, _)| *turn);
+            turns.into_iter().for_each(|(_, item)| queue.push(item));
+        });
+    }
+
+    /// Whether an item for a route is within the share of its sender.
+    pub(in crate::router) fn has_share_in_routes(&self, id: SessionId, item: &Item) -> bool {
+        let class = match (item.original, item.recipient()) {
+            (true, _) => Class::Accepted,
+            (false, Some(_)) => Class::Room,
+            (false, None) if is_status(item) => Class::Status,
+            (false, None) => Class::Other,
+        };
+        let own = self.routes.senders.get(key_of(item));
+        self.fits_share(id, class, own, item.cost())
+    }
+
+    /// Whether what a room has waiting on a route could grow by half.
+    pub(super) fn has_spare_share(&self, id: SessionId, room: &str) -> bool {
+        let own = self.routes.senders.get(key(sender(room, 0), false, true));
+        let session = self.sessions.get(&id);
+        let on_route = session.map_or(0, |it| it.queue.broadcast_load().bytes);
+        self.fits_share(id, Class::Room, own, own.bytes.min(on_route) / 2)
+    }
+
+    fn fits_share(&self, id: SessionId, class: Class, own: Load, cost: u64) -> bool {
+        let Some(session) = self.sessions.get(&id) else {
+            return false;
+        };
+        let fits_queue = |halves: u64, own_stanzas: u64| {
+            let (stanzas, bytes) = session.queue_limits(&self.limits);
+            let (stanzas, bytes) = (stanzas * halves / 2, bytes.saturating_mul(halves) / 2);
+            let load = own_load(session);
+            load.stanzas + margin((own_stanzas, 0), load.stanzas, stanzas) < stanzas
+                && load.bytes + cost + margin((own.bytes, cost), load.bytes, bytes) <= bytes
+        };
+        let (fits, reserved) = match class {
+            // `shares::queues` divides the queue among these.
+            Class::Accepted => (true, 0),
+            Class::Room => (fits_queue(3, 0), self.held_for(id) / 2),
+            Class::Status => (fits_queue(2, own.stanzas), 0),
+            Class::Other => (fits_queue(4, own.stanzas), 0),
+        };
+        let Budget { used, limit } = self.route_budget();
+        let margin = margin((own.bytes, cost), used, limit / 4 * 3);
+        fits && self.has_space_in_routes(id, cost + reserved + margin)
+    }
+}
+
+/// What must stay free of a limit if a sender that has `own` adds `more`. A sender can have no more of a limit than is `used`, and the
+/// first stanza may be of any size.
+fn margin((own, more): (u64, u64), used: u64, limit: u64) -> u64 {
+    let own = own.min(used) + more.min(used);
+    own + (own * (LIGHT_SHARE - 1)).min(limit / 4)
+}
+
+fn sender_of(item: &Item) -> u64 {
+    let from = item.stanza.from().unwrap_or_default();
+    let bare = from.split('/').next().unwrap_or_default();
+    let registration = match item.original || bare.contains('@') {
+        true => None,
+        false => push::registration_of(&item.stanza),
+    };
+    sender(bare, registration.unwrap_or(0))
+}
+
+fn sender(bare: &str, registration: u64) -> u64 {
+    checksum(&(bare, &registration))
+}
+
+fn key_of(item: &Item) -> u64 {
+    key(sender_of(item), item.original, item.recipient().is_some())
+}
+
+fn key(sender: u64, is_accepted: bool, is_room_traffic: bool) -> u64 {
+    checksum_numbers([sender, is_accepted.into(), is_room_traffic.into()])
+}

@@ -1,0 +1,149 @@
+//! Senders take turns on a link, and none takes the space of another.
+
+use super::*;
+use crate::stanza::RoutedStanza;
+
+/// A user sends messages with these ids. Each takes a turn.
+fn burst(place: &mut Place, user: &str, ids: &[&str]) {
+    let (from, body) = (full(user), "b".repeat(4096));
+    let message =
+        |id| format!("<message from='{from}' to='{BOB}' id='{id}'><body>{body}</body></message>");
+    send_all(place, user, ids.iter().map(message));
+}
+
+fn turns(place: &mut Place, stream: u64, written: u64) -> String {
+    let step = RouteStep::Turns { stream, written };
+    place.harness.step_route(1, route_id(), step);
+    queued(place, REMOTE).join(" ")
+}
+
+/// The server sends a stanza of its own. Returns whether there was space.
+fn emit(place: &mut Place, kind: Kind, (from, id): (&str, &str), bytes: usize) -> bool {
+    let harness = &mut place.harness;
+    let of_type = if kind == Kind::Iq { "set" } else { "headline" };
+    let attributes = [
+        ("from", from),
+        ("to", REMOTE),
+        ("id", id),
+        ("type", of_type),
+    ];
+    let stanza = RoutedStanza::made(kind, &attributes, "b".repeat(bytes).as_str());
+    harness.index += 1;
+    let mut context = Context::new(harness.index, 0, Vec::new());
+    let mut cx = harness.router.effects(&mut context);
+    cx.send(route_id(), stanza)
+}
+
+/// Limits under which the budget of routes, the bytes of the queue, or its length run out first.
+fn tight() -> [Limits; 3] {
+    let mut all = [Limits::default(); 3];
+    all[0].state_bytes = 4 << 20;
+    all[1].queue_bytes = 256 << 10;
+    all[2].queue_stanzas = 200;
+    all
+}
+
+#[test]
+fn senders_alternate_behind_what_was_written_and_each_keeps_its_order() {
+    let mut place = open();
+    burst(&mut place, "bob", &["b1", "b2", "b3", "b4", "b5"]);
+    assert!(!route(&place).0.has_several_senders_after(0));
+    burst(&mut place, "cat", &["c1", "c2", "c3", "c4"]);
+    write(&mut place, BOB, "a1");
+    write(&mut place, BOB, "a2");
+    let several = [8, 9].map(|it| route(&place).0.has_several_senders_after(it));
+    assert_eq!(several, [true, false]);
+
+    let stream = place.harness.claim_route(1, route_id());
+    let arrived = "b1 b2 b3 b4 b5 c1 c2 c3 c4 a1 a2";
+    assert_eq!(turns(&mut place, stream + 1, 2), arrived, "not its link");
+    assert_eq!(turns(&mut place, stream, u64::MAX), arrived);
+    let sorted = "b1 b2 c1 a1 a2 c2 b3 c3 b4 c4 b5";
+    assert_eq!(turns(&mut place, stream, 2), sorted);
+    assert_eq!(turns(&mut place, stream, 2), sorted);
+    let router = &place.harness.router;
+    assert_eq!(restored(&snapshot(router)).expect("whole"), *router);
+
+    let (session, upto) = (route_id(), 4);
+    let acknowledge = Command::Acknowledge {
+        session,
+        stream,
+        upto,
+    };
+    place.harness.propose(1, &acknowledge);
+    assert_eq!(queued(&place, REMOTE).join(" "), sorted[12..]);
+}
+
+#[test]
+fn stanzas_that_may_have_ended_a_link_keep_their_positions() {
+    let mut place = open();
+    burst(&mut place, "bob", &["b1", "b2", "b3", "b4"]);
+    write(&mut place, BOB, "a1");
+    let harness = &mut place.harness;
+    harness.fail_route(1, route_id(), LinkFault::Rejected, 3);
+    let stream = harness.claim_route(1, route_id());
+    assert_eq!(turns(&mut place, stream, 1), "b1 b2 b3 a1 b4");
+}
+
+#[test]
+fn the_events_of_one_user_leave_space_for_the_stanzas_of_others() {
+    for limits in tight() {
+        let mut place = open_with(limits);
+        write(&mut place, BOB, "first");
+        for bytes in [4096, 0] {
+            while emit(&mut place, Kind::Message, ("bob@example.test", "e"), bytes) {}
+        }
+        assert!(queued(&place, REMOTE).len() > 40);
+        place.say("ann", "presence", &format!("to='{BOB}' type='subscribe'>"));
+        let last = place.harness.routed(DOMAIN, REMOTE).pop();
+        assert!(last.expect("a stanza").contains("type='subscribe'"));
+        assert!(emit(
+            &mut place,
+            Kind::Message,
+            ("cat@example.test", "e"),
+            4096
+        ));
+        place.send("bob", &chat(&full("bob"), BOB, "own"));
+        assert_eq!(queued(&place, REMOTE).pop().as_deref(), Some("own"));
+    }
+}
+
+#[test]
+fn the_push_notifications_of_one_device_leave_space_for_those_of_others() {
+    for limits in tight() {
+        let mut place = open_with(limits);
+        write(&mut place, BOB, "first");
+        for bytes in [4096, 0] {
+            while emit(&mut place, Kind::Iq, (DOMAIN, "push-1-9-9"), bytes) {}
+        }
+        assert!(emit(&mut place, Kind::Iq, (DOMAIN, "push-2-9-9"), 4096));
+        check(&place.harness.router);
+    }
+}
+
+#[test]
+fn twenty_heavy_senders_leave_space_for_a_light_one() {
+    let mut place = open_with(tight()[0]);
+    write(&mut place, BOB, "first");
+    for number in 0..20 {
+        let from = format!("u{number}@{DOMAIN}");
+        for bytes in [4096, 0] {
+            while emit(&mut place, Kind::Message, (&from, "e"), bytes) {}
+        }
+    }
+    write(&mut place, BOB, "last");
+    assert_eq!(queued(&place, REMOTE).pop().as_deref(), Some("last"));
+}
+
+#[test]
+fn a_sender_that_exceeds_its_share_is_told_so() {
+    let mut place = open_with(tight()[0]);
+    write(&mut place, BOB, "first");
+    for bytes in [4096, 0] {
+        while emit(&mut place, Kind::Message, ("bob@example.test", "e"), bytes) {}
+    }
+    write(&mut place, BOB, &"x".repeat(60_000));
+    assert!(
+        last_text(&place, "ann").contains("share of one sender in the queues for other servers")
+    );
+}
