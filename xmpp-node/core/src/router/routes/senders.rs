@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use super::sending::is_status;
 use crate::modules::push;
+use crate::modules::store::Deferred;
 use crate::router::quota::own_load;
 use crate::router::{Budget, Item, Load, Router, Session, SessionId, checksum, checksum_numbers};
 use crate::shared_map::SharedMap;
@@ -72,15 +73,22 @@ impl Session {
 
 impl Router {
     /// Sorts the stanzas after `written` by the bytes that their senders have before them in the queue.
+    ///
+    /// The items of a deferred reply stay together, because a link has the rows and the outcome of only one lookup at a time.
     pub(super) fn sort_by_turns(&mut self, id: SessionId, written: u64) {
         let careful_until = self.route_mut(id).map_or(0, |it| it.careful_until);
         let fixed = written.max(careful_until);
         self.change_route_queue(id, |queue| {
             let mut before = BTreeMap::<u64, u64>::new();
             let mut turns = Vec::with_capacity(queue.len());
+            let (mut last_lookup, mut turn) = (None, 0);
             for (position, item) in (queue.confirmed() + 1..).zip(queue.take()) {
                 let bytes = before.entry(sender_of(&item)).or_default();
-                let turn = u64::from(position > fixed) * (*bytes / TURN_BYTES);
+                let lookup = Deferred::of(&item.stanza).map(|it| it.lookup);
+                if lookup.is_none() || lookup != last_lookup {
+                    turn = u64::from(position > fixed) * (*bytes / TURN_BYTES);
+                }
+                last_lookup = lookup;
                 *bytes += item.cost();
                 turns.push((turn, item));
             }

@@ -98,7 +98,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/routes", "federation"),
     ("router/routes/bounces", "offline"),
     ("router/routes/receiving", "federation"),
-    ("router/routes/senders", "push"),
+    ("router/routes/senders", "push store"),
     ("router/routes/sending", "federation"),
     ("router/routes/table", "federation"),
     ("router/routes/trimming", "federation"),

@@ -86,6 +86,25 @@ fn stanzas_that_may_have_ended_a_link_keep_their_positions() {
 }
 
 #[test]
+fn the_items_of_a_deferred_reply_stay_together() {
+    let mut place = open();
+    burst(&mut place, "bob", &["b1", "b2"]);
+    let harness = &mut place.harness;
+    harness.index += 1;
+    let mut context = Context::new(harness.index, 0, Vec::new());
+    for (from, lookup) in [("cat@example.test", "7"), ("dan@example.test", "8")] {
+        let attributes = [("from", from), ("to", BOB), ("id", lookup)];
+        let iq = RoutedStanza::made(Kind::Iq, &attributes, "b".repeat(4096).as_str());
+        let bytes = Bytes::from([&iq.bytes[..], lookup.as_bytes()].concat());
+        let deferred = RoutedStanza { bytes, ..iq };
+        let mut cx = harness.router.effects(&mut context);
+        assert!((0..3).all(|_| cx.send(route_id(), deferred.clone())));
+    }
+    let stream = place.harness.claim_route(1, route_id());
+    assert_eq!(turns(&mut place, stream, 0), "b1 7 7 7 8 8 8 b2");
+}
+
+#[test]
 fn the_events_of_one_user_leave_space_for_the_stanzas_of_others() {
     for limits in tight() {
         let mut place = open_with(limits);
