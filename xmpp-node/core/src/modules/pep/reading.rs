@@ -221,7 +221,8 @@ fn attempt(
         .iter()
         .map(|(_, bytes)| bytes)
         .filter(|_| rows.is_incomplete);
-    if !cx.has_space_for_reply(session, (payload.len() + missing.sum::<usize>()) as u64) {
+    let bytes = (payload.len() + missing.sum::<usize>()) as u64;
+    if !cx.has_space_for_reply(session, bytes) || !cx.has_share_for_reply(session, request, bytes) {
         return Outcome::Error(cx.reply_exceeds());
     }
     if !rows.is_incomplete {

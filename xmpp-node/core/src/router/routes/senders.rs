@@ -18,8 +18,10 @@ use super::sending::is_status;
 use crate::modules::push;
 use crate::modules::store::Deferred;
 use crate::router::quota::own_load;
+use crate::router::sessions::item::cost_of;
 use crate::router::{Budget, Item, Load, Router, Session, SessionId, checksum, checksum_numbers};
 use crate::shared_map::SharedMap;
+use crate::stanza::RoutedStanza;
 
 /// The bytes that a sender may write in one turn. A larger stanza takes several.
 const TURN_BYTES: u64 = 4 << 10;
@@ -108,6 +110,21 @@ impl Router {
         };
         let own = self.routes.senders.get(key_of(item));
         self.fits_share(id, class, own, item.cost())
+    }
+
+    /// Whether the recipient of a request has the share for a reply of this size. Only routes have such shares.
+    pub(crate) fn has_share_for_reply(
+        &self,
+        to: SessionId,
+        request: &RoutedStanza,
+        bytes: u64,
+    ) -> bool {
+        if !self.is_route(to) {
+            return true;
+        }
+        let from = request.to().unwrap_or_default();
+        let own = self.routes.senders.get(key(sender(&from, 0), false, false));
+        self.fits_share(to, Class::Other, own, bytes + cost_of(request))
     }
 
     /// Whether what a room has waiting on a route could grow by half.

@@ -203,6 +203,20 @@ fn a_stranger_reads_vcards_and_open_nodes_also_from_the_store() {
 }
 
 #[test]
+fn a_request_whose_answer_exceeds_the_share_of_its_owner_gets_an_error() {
+    let mut place = with_pep();
+    publish(&mut place, "n", "open", &"x".repeat(1500));
+    place.harness.router.limits.queue_bytes = 16 << 10;
+    let get = format!("type='get' id='g'><pubsub xmlns='{PUBSUB}'><items node='n'/></pubsub>");
+    for _ in 0..7 {
+        receive(&mut place, "iq", FAR_PHONE, ANN, &get);
+    }
+    let answers = routed(&mut place);
+    assert_eq!(answers.len(), 7);
+    assert!(answers[0].contains("xxx") && answers[6].contains("resource-constraint"));
+}
+
+#[test]
 fn the_strangers_of_one_domain_cannot_take_all_subscriptions() {
     let mut place = with_pep();
     publish(&mut place, "n", "open", "1");
