@@ -8,6 +8,7 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
         .map(|known| (strsim::jaro(name, known), known));
     let mut alike: Vec<(f64, &str)> = alike.filter(|(likeness, _)| *likeness > ALIKE).collect();
     alike.sort_by(|one, other| other.0.total_cmp(&one.0).then(one.1.cmp(other.1)));
+    alike.dedup_by_key(|(_, known)| *known);
     let best = alike.first().map_or(0.0, |(likeness, _)| *likeness);
     let nearest = alike.iter().take_while(|(likeness, _)| *likeness == best);
     let nearest: Vec<&str> = nearest.take(MOST).map(|(_, known)| *known).collect();
@@ -35,7 +36,7 @@ mod tests {
 
     #[test]
     fn the_nearest_name_is_told_and_none_where_none_is_near() {
-        let told = |name| instead(name, ["cb1", "cb2", "recorder"], "list");
+        let told = |name| instead(name, ["cb1", "cb2", "recorder", "cb1"], "list");
         assert_eq!(told("cb11"), "did you mean cb1? `list` shows all");
         assert_eq!(told("cb3"), "did you mean cb1 or cb2? `list` shows all");
         assert_eq!(told("recordre"), "did you mean recorder? `list` shows all");

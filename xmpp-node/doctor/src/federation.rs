@@ -171,8 +171,9 @@ pub fn trial(trial: &FederationTrial) -> Finding {
     let object = format!("link {local} to {remote}");
     let seen = steps.iter().map(|it| {
         let result = if it.ok { "ok" } else { "FAILED" };
+        let separator = if it.detail.is_empty() { "" } else { ": " };
         format!(
-            "{}: {result}: {}",
+            "{}: {result}{separator}{}",
             it.step.name(),
             it.detail.replace('\n', " ")
         )
@@ -347,7 +348,7 @@ mod tests {
 
     #[test]
     fn a_trial_names_the_failed_step_and_remote_text_forges_no_line() {
-        let of = |step, ok| {
+        let with = |step, ok, detail: &str| {
             trial(&FederationTrial {
                 node: "xmpp1".to_owned(),
                 local: "a.test".to_owned(),
@@ -355,10 +356,12 @@ mod tests {
                 steps: vec![TrialResult {
                     step,
                     ok,
-                    detail: "no\ndns: ok".to_owned(),
+                    detail: detail.to_owned(),
                 }],
             })
         };
+        assert_eq!(with(TrialStep::Tls, true, "").evidence, ["tls: ok"]);
+        let of = |step, ok| with(step, ok, "no\ndns: ok");
         assert_eq!(of(TrialStep::Incoming, true).severity, Severity::Notice);
         assert!(
             of(TrialStep::Incoming, false)
