@@ -303,7 +303,8 @@ fn a_remote_domain_with_its_subdomains_and_all_of_them_have_shares_of_the_lookup
         rounds.expect(who)
     };
     let rounds = fill(&mut place, "s#.spam.test", "one remote domain");
-    assert!((9..=11).contains(&rounds), "{rounds}");
+    // The first eighth is not counted, and a domain gets a third of the rest.
+    assert_eq!(rounds, 12);
     assert_eq!(flood(&mut place, "new.spam.test").0, 0);
     let rounds = fill(&mut place, "other#.test", "all remote domains");
     assert!((3..=6).contains(&rounds), "{rounds}");

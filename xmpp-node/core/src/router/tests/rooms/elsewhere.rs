@@ -160,9 +160,10 @@ fn a_client_that_has_left_or_never_joined_is_not_removed() {
     place.see_in_den("ann", "", &[110]);
     let leave = format!("to='{DEN}/ann' type='unavailable'>");
     place.say("ann", "presence", &leave);
+    assert!(is_leave_of("ann", &place.sent_to_den()));
     place.see_in_den("ann", "type='unavailable'", &[110]);
     place.see_in_den("unasked", "", &[110]);
-    assert!(place.block_den(true).is_empty());
+    assert_eq!(place.block_den(true), [""; 0]);
 }
 
 #[test]
