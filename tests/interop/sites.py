@@ -150,6 +150,8 @@ class Peer(Site):
 class Prosody(Peer):
     """Debian's modules and `s2s_secure_auth`, without rate limits. It accepts a component for the domain `push`."""
 
+    more_modules = ""
+
     def configure(self) -> Iterable[object]:
         need("prosody")
         tls = {domain: f'ssl = {{ certificate = "{pair[0]}"; key = "{pair[1]}" }}' for domain, pair in self.pairs.items()}
@@ -174,7 +176,7 @@ authentication = "internal_plain"
 storage_archive_item_limit = 100000
 storage = {{ archive = "memory"; muc_log = "memory" }}
 modules_enabled = {{ "blocklist"; "carbons"; "dialback"; "disco"; "mam"; "pep"; "ping"; "roster"; "saslauth"; "smacks"; "tls"; "vcard4";
-    "vcard_legacy"; "version" }}
+    "vcard_legacy"; "version"; {self.more_modules} }}
 {hosts}
 Component "{self.rooms}" "muc"
 modules_enabled = {{ "muc_mam" }}
@@ -196,6 +198,12 @@ component_secret = "{PASSWORD}"
         accounts = self.directory / domain.replace(".", "%2e").replace("-", "%2d") / "accounts"
         accounts.mkdir(parents=True, exist_ok=True)
         (accounts / f"{name}.dat").write_text(f'return {{ password = "{PASSWORD}" }}')
+
+
+class ThrottlingProsody(Prosody):
+    """Reads 30 KiB/s from each other server, like Debian's configuration."""
+
+    more_modules = '"limits"'
 
 
 class Ejabberd(Peer):

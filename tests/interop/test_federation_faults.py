@@ -10,7 +10,7 @@ import pytest
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
 from person import PATIENCE, Person, new_name, shown
-from sites import S2S, Ours
+from sites import S2S, Ours, ThrottlingProsody
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
 
@@ -202,6 +202,24 @@ async def test_a_stalled_server_delays_neither_a_room_nor_other_links(world: Wor
         world.prosody.process.send_signal(signal.SIGCONT)
     for text in texts:
         await bob.read(text)
+
+
+@pytest.mark.slow
+async def test_a_burst_to_a_throttling_server_hardly_delays_another_user(world: World) -> None:
+    (ours,) = await world.sites("ours")
+    slow = await asyncio.to_thread(lambda: ThrottlingProsody(world.internet, "slow.test", root=world.root).ready())
+    ann, cat, bob = [await Person.new(site) for site in (ours, ours, slow)]
+    await ann.tell(bob, FIRST)
+    # Ten of them take a second.
+    texts = [f"{number} {'x' * 3000}" for number in range(300)]
+    for text in texts:
+        ann.write(bob.jid, text)
+    for number, text in enumerate(texts):
+        await bob.read(text)
+        if number in (30, 130, 230):
+            await cat.tell(bob, "meanwhile")
+            print(f"{len(bob.inbox)} of the burst came first")
+            assert len(bob.inbox) < 50
 
 
 async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World) -> None:
