@@ -10,7 +10,7 @@ from xdist.workermanage import WorkerController
 
 #: These files take longest. They begin first, so that the others fill the gaps.
 FIRST = [
-    "federation_faults", "federation_chat", "federation",
+    "federation_faults", "federation_chat", "federation", "federation_clients",
     "web", "postgresql_recovery", "postgresql", "smack", "embedded_store", "web_admin", "doctor_hosts", "doctor", "hostile", "release_0_3",
     "migration", "ldap", "web_callbridge", "seed", "starttls", "systemd", "omemo", "bosh", "upgrade", "jitsi_library", "rooms", "slidge",
     "upload_bucket", "websocket", "upload", "daily_flows", "active_directory",
