@@ -193,6 +193,8 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
     (link,) = node.xmpp("federation", "links", "B.test")["links"]
     assert (link["local"], link["remote"]) == (DOMAIN, "b.test") and "refused" in link["last_error"]
     assert "Federation " in node.printed("status") and node.xmpp("federation", "links", "c.test")["total"] == 0
+    routes = [it["limit"] for it in node.status()["capacities"] if it["resource"] == "routes"]
+    assert routes == [node.xmpp("cluster", "limits")["state_bytes"] * 3 // 16]
 
     report = "<report xmlns='urn:xmpp:reporting:1' reason='urn:xmpp:reporting:spam'><text>&lt;b&gt;pills\nforged</text></report>"
     ann.send(f"<iq type='set' id='b'><block xmlns='urn:xmpp:blocking'><item jid='eve@b.test'>{report}</item></block></iq>")

@@ -92,6 +92,7 @@ codes! {
     BudgetNearlyFull = "budget_nearly_full", "A module, such as the roster module, has used 80% of its memory budget or will exhaust it within 30 days.";
     StateNearlyFull = "state_nearly_full", "Queued stanzas use 80% of `state_bytes` or will reach that limit within 30 days.";
     OfflineNearlyFull = "offline_nearly_full", "Offline storage is 80% full or will be full within 30 days.";
+    RoutesNearlyFull = "routes_nearly_full", "Queues for other servers use 80% of the memory that is not reserved for short queues.";
     UsersNearlyFull = "users_nearly_full", "The number of users is at 80% of `clients.users` or will reach that limit within 30 days.";
     MemoryTooLow = "memory_too_low", "A member has less memory than the expected or actual number of users needs.";
     FilesNearlyFull = "files_nearly_full", "Uploaded files use 80% of their quota or will exhaust it within 30 days.";

@@ -56,6 +56,7 @@ pub fn on_kubernetes(finding: Finding, name: &str) -> Finding {
         }
         "budget_nearly_full" => format!("{top}; if the number of users has grown, raise spec.expectedUsers; otherwise, if the members have enough memory, raise spec.limits.budgets.{subject} of XmppCluster {name}"),
         "state_nearly_full" | "offline_nearly_full" => format!("{top}; if the number of users has grown, raise spec.expectedUsers; otherwise, if the members have enough memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
+        "routes_nearly_full" => format!("`kubectl xmpp federation links` shows the queues and their errors; {top}; if the members have enough memory, raise spec.config.limits.state_bytes of XmppCluster {name}"),
         "users_nearly_full" => format!("raise spec.expectedUsers of XmppCluster {name}, or spec.config.clients.users if it is set"),
         "memory_too_low" => format!("set spec.expectedUsers of XmppCluster {name} to the number of users, and remove or raise spec.resources.limits.memory"),
         "files_nearly_full" => format!("{top}; if the volumes or the S3 bucket have enough space, raise spec.chat.upload.totalSize of \

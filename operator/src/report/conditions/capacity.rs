@@ -61,6 +61,10 @@ fn advice(member: &str, capacity: &Capacity) -> Option<String> {
         ),
         Resource::State => ("the memory for queued stanzas".to_owned(), STATE_BYTES),
         Resource::Offline => ("offline storage".to_owned(), STATE_BYTES),
+        Resource::Routes => (
+            "the memory for queues to other servers".to_owned(),
+            STATE_BYTES,
+        ),
         Resource::Users => (
             "the list of users".to_owned(),
             "spec.expectedUsers, or spec.config.clients.users if it is set",

@@ -49,6 +49,8 @@ pub enum Resource {
     State,
     /// The queued stanzas, measured against the threshold at which offline messages bounce.
     Offline,
+    /// The stanzas that wait for other servers, measured against the threshold at which only short queues can grow.
+    Routes,
     /// The journal of records that are not yet synced to the stores.
     Journal,
     /// The number of users, limited by `clients.users`.

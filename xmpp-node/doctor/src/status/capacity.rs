@@ -49,6 +49,13 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             "at the limit, messages for offline users are returned as errors",
             format!("{TOP_USERS}; {RESIZE}; {IF_MEMORY} --state-bytes SIZE"),
         ),
+        Resource::Routes => (
+            Code::RoutesNearlyFull,
+            "limit state_bytes".to_owned(),
+            "the memory for queues to other servers".to_owned(),
+            "messages for servers that already have a queue are returned as errors",
+            format!("`xmpp federation links` shows the queues and their errors; {TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
+        ),
         Resource::Users => (
             Code::UsersNearlyFull,
             "limit clients.users".to_owned(),
@@ -108,6 +115,7 @@ mod tests {
             (Resource::Users, "users_nearly_full", "--expected-users"),
             (Resource::State, "state_nearly_full", "--state-bytes"),
             (Resource::Offline, "offline_nearly_full", "--state-bytes"),
+            (Resource::Routes, "routes_nearly_full", "federation links"),
             (Resource::Users, "users_nearly_full", "clients.users"),
             (Resource::Files, "files_nearly_full", "--total-bytes"),
             (Resource::Backups, "backup_volume_nearly_full", "--keep"),

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::task::spawn_blocking;
+use xmpp_core::modules::federation;
 use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
 use xmpp_node_api::status::{
@@ -166,6 +167,9 @@ fn replicated(router: &Router, max_users: u64) -> Vec<Capacity> {
     if users > 0 {
         all.push(of(Resource::Offline, router.offline_budget()));
         all.push(Capacity::new(Resource::Users, users, max_users));
+    }
+    if federation::is_enabled(router) {
+        all.push(of(Resource::Routes, router.unreserved_route_budget()));
     }
     let files = uploads(router);
     let quota = files.settings().filter(|it| it.total_bytes < u64::MAX);

@@ -104,15 +104,22 @@ impl Router {
         Ok(())
     }
 
+    /// [`Self::route_budget`] without the part that is reserved for domains with short queues.
+    #[must_use]
+    pub fn unreserved_route_budget(&self) -> Budget {
+        let Budget { used, limit } = self.route_budget();
+        let limit = limit / 4 * 3;
+        Budget { used, limit }
+    }
+
     /// Whether so many more bytes may wait for the remote domain of a route.
     pub(in crate::router) fn has_space_in_routes(&self, id: SessionId, cost: u64) -> bool {
-        let Budget { used, limit } = self.route_budget();
         let held = self.held_for(id);
-        let space = match held < SHORT_QUEUES {
-            true => limit,
-            false => limit / 4 * 3,
+        let Budget { used, limit } = match held < SHORT_QUEUES {
+            true => self.route_budget(),
+            false => self.unreserved_route_budget(),
         };
-        used + cost + held <= space
+        used + cost + held <= limit
             && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)
     }
 

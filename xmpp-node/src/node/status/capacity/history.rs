@@ -43,9 +43,9 @@ impl History {
     /// Adds a sample.
     pub(super) fn record(&mut self, now: Timestamp, capacities: &[Capacity]) {
         self.samples.retain(|it| it.time < now);
-        // The journal fills and empties within minutes.
+        // The journal and the routes fill and empty within minutes.
         let slow = capacities.iter();
-        let slow = slow.filter(|it| it.resource != Resource::Journal);
+        let slow = slow.filter(|it| !matches!(it.resource, Resource::Journal | Resource::Routes));
         let free = slow.map(|it| (key(it), it.free())).collect();
         self.samples.push(Sample { time: now, free });
         let surplus = self.samples.len().saturating_sub(SAMPLES);
