@@ -160,6 +160,7 @@ impl Resource {
             Self::Budget => "budget",
             Self::State => "state",
             Self::Offline => "offline",
+            Self::Routes => "routes",
             Self::Journal => "journal",
             Self::Users => "users",
             Self::Files => "files",
