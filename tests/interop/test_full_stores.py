@@ -50,6 +50,6 @@ async def test_history_is_readable_and_removing_a_user_frees_the_disks() -> None
         first.ask("remove_user", {"name": eve})
         await eventually(lambda: states() == ["complete"] * 3, "the stores have space again", 60)
         await aside(cluster.drain)
-        assert all(host.status()["store"]["bytes"] < full for host in cluster.nodes)
+        await eventually(lambda: all(host.status()["store"]["bytes"] < full for host in cluster.nodes), "the stores have shrunk", 60)
         await say(await cluster.login(ann, first), ann, ["new"])
         assert await archive(await cluster.login(ann, first)) == [*expected, "new"]
