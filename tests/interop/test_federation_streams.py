@@ -4,11 +4,12 @@ The test plays `remote.test` on loopback. That domain has a fixed address, and n
 """
 
 import asyncio
+import re
 import socket
 import ssl
 import time
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -263,6 +264,41 @@ async def test_federation_reserves_open_files_only_while_it_is_enabled(harness: 
         assert node.status()["federation"]["incoming_streams"] == len(streams) and not ours.refusals()
         node.xmpp("federation", "disable")
         assert node.status()["size"]["max_connections"] == 896
+
+
+async def test_links_take_turns_within_the_open_files(harness: Harness) -> None:
+    names, received, links, peak = [f"s{number}.{REMOTE}" for number in range(100)], [], set(), 0
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        nonlocal peak
+        name = re.search(r" to='(.*?)'", (await reader.readuntil(b"xml:lang='en'>")).decode())[1]
+        links.add(name)
+        peak = max(peak, len(links))
+        writer.write((header(name).replace(">", " id='1'>") + "<stream:features/>").encode())
+        await reader.readuntil(b"</db:result>")
+        writer.write(f"<db:result from='{name}' to='{DOMAIN}' type='valid'/>".encode())
+        await reader.readuntil(b"</message>")
+        received.append(name)
+        await reader.readuntil(b"</stream:stream>")
+        links.remove(name)
+        writer.write(b"</stream:stream>")
+        writer.close()
+
+    async with site(harness) as ours:
+        node = ours.node
+        node.stop()
+        node.start("prlimit", "--nofile=1024", node.binaries / "xmpp-node")
+        await asyncio.to_thread(node.cluster.settled)
+        ours.enable()
+        node.xmpp("federation", "set", *(f"--direct-address={name}=127.0.0.1:{ours.port + 2}" for name in names))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*ours.authority.issue(REMOTE, f"DNS:*.{REMOTE}"))
+        with closing(await asyncio.start_server(serve, "127.0.0.1", ours.port + 2, ssl=context)):
+            ann = await ours.ann()
+            ann.send("".join(f"<message type='chat' to='bob@{name}'><body>hello</body></message>" for name in names))
+            await eventually(lambda: len(received) >= len(names), "each server gets its message", 3 * CEILING)
+            await asyncio.to_thread(node.stop)
+    assert sorted(received) == sorted(names) and peak <= 64
 
 
 async def test_a_fast_server_is_delayed_and_loses_nothing_when_it_hangs_up(harness: Harness) -> None:

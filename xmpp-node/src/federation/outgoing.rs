@@ -3,6 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `claims` | when this node claims a route |
+//! | `capacity` | how many attempts and links fit, and which give way |
 //! | `attachment` | the commands for a claimed route |
 //! | `discovery`, `addresses` | the addresses of a domain, and which of them are allowed |
 //! | `dialer`, `negotiation` | the attempts at those addresses; TLS and authentication |
@@ -14,6 +15,7 @@
 
 mod addresses;
 mod attachment;
+mod capacity;
 mod claims;
 mod dialer;
 mod discovery;
@@ -31,8 +33,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::FutureExt as _;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 use xmpp_core::modules::federation;
 use xmpp_core::modules::store::Deferred;
@@ -40,6 +44,7 @@ use xmpp_core::router::{LinkFault, Router, Session, SessionId};
 use xmpp_core::stanza::RoutedStanza;
 
 use self::attachment::Attachment;
+use self::capacity::Capacity;
 use self::dialer::{Dialer, Dialled};
 use self::discovery::{Destination, Discovered};
 use self::failure::Failure;
@@ -63,6 +68,7 @@ pub(crate) struct Links {
     welcome: watch::Receiver<Welcome>,
     host: Arc<dyn Host>,
     network: Arc<dyn Network>,
+    capacity: watch::Sender<Capacity>,
 }
 
 /// The keys and the store of the node.
@@ -114,7 +120,15 @@ impl Links {
             welcome: context.welcome.subscribe(),
             host: federation,
             network,
+            capacity: watch::Sender::new(Capacity::of(usize::MAX)),
         })
+    }
+
+    /// Sets the number of files that links may use, and closes the links that no longer fit.
+    pub(crate) fn set_files(&self, files: usize) {
+        let new = Capacity::of(files);
+        self.capacity
+            .send_if_modified(|it| std::mem::replace(it, new) != new);
     }
 
     /// Serves routes until this future is dropped.
@@ -122,8 +136,14 @@ impl Links {
         claims::run(self).await;
     }
 
-    /// Claims a route, connects, and serves the link. `slot` is held until the attempt to connect ends.
-    async fn serve(&self, id: SessionId, epoch: u32, slot: Arc<Notify>) {
+    /// Claims a route, connects, and serves the link until it ends or is `evicted`. `slot` is held until the attempt to connect ends.
+    async fn serve(
+        &self,
+        id: SessionId,
+        epoch: u32,
+        slot: Arc<Notify>,
+        evicted: CancellationToken,
+    ) {
         let Some(attachment) = Attachment::claim(self, id, epoch).await else {
             drop(slot);
             // The route may still need a link.
@@ -166,7 +186,8 @@ impl Links {
                 }
                 debug!(local, remote, address = %candidate, ?negotiated, "outgoing link established");
                 let outdated = self.dial_settings_change(remote, settings);
-                link::serve(&attachment, stream, negotiated, outdated).await
+                let unwanted = evicted.run_until_cancelled(outdated).map(drop);
+                link::serve(&attachment, stream, negotiated, unwanted).await
             }
             Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
         };

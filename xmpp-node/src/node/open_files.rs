@@ -10,8 +10,8 @@ use crate::runtime::admission::Bounds;
 
 /// The minimum that outgoing links need, for the attempts to connect and their DNS lookups.
 const MIN_LINKS: usize = 1024;
-/// The connections of remote servers that fit even if clients hold all files, because a node keeps some files spare.
-const MIN_SERVERS: usize = 32;
+/// The files for each direction of federation even if clients hold all others, because a node keeps some files spare.
+const MIN_FILES: usize = 32;
 
 /// The maximum number of connections of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +22,10 @@ pub(crate) struct Shares {
     pub(crate) servers: usize,
     /// The files that remain for these two kinds together.
     incoming: usize,
+    /// The maximum files of outgoing links.
+    links: usize,
+    /// The files that remain for clients and outgoing links together.
+    without_servers: usize,
 }
 
 impl Shares {
@@ -40,13 +44,21 @@ impl Shares {
             clients: connections.min(files - reserved),
             servers,
             incoming: files - available.saturating_sub(servers).min(MIN_LINKS),
+            links: available.saturating_sub(servers),
+            without_servers: files.saturating_sub(servers),
         }
     }
 
     /// The maximum for remote servers while this many clients are connected. Those that came before federation was enabled are not closed.
     pub(super) fn servers_beside(self, clients: usize) -> usize {
         let left = self.incoming.saturating_sub(clients);
-        self.servers.min(left.max(MIN_SERVERS))
+        self.servers.min(left.max(MIN_FILES))
+    }
+
+    /// The files for outgoing links while this many clients are connected.
+    pub(super) fn links_beside(self, clients: usize) -> usize {
+        let left = self.without_servers.saturating_sub(clients);
+        self.links.min(left).max(MIN_FILES)
     }
 }
 
@@ -86,9 +98,11 @@ mod tests {
     }
 
     #[test]
-    fn servers_get_their_share_as_earlier_clients_leave() {
+    fn federation_gets_its_share_as_earlier_clients_leave() {
         let shares = Shares::new(19_872, 30_000, 2048, Some(0));
         let servers = [19_872, 18_000, 16_800].map(|it| shares.servers_beside(it));
         assert_eq!(servers, [32, 848, 2048]);
+        let links = [19_872, 16_800, 0].map(|it| shares.links_beside(it));
+        assert_eq!(links, [32, 1024, 2920]);
     }
 }

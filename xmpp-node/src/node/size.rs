@@ -81,10 +81,12 @@ impl Node {
         };
         self.admission
             .set_connections(shares.clients, limits.connections_of_address());
-        let servers = shares.servers_beside(self.admission.connections());
+        let clients = self.admission.connections();
+        let servers = shares.servers_beside(clients);
         let per_address = self.settings.federation.streams_per_address as usize;
         self.server_admission.set_connections(servers, per_address);
         self.federation.set_connections(servers);
+        self.outgoing.set_files(shares.links_beside(clients));
         shares
     }
 

@@ -1,38 +1,27 @@
-//! Decides when this node claims a route, and bounds the attempts to connect.
+//! Decides when this node claims a route.
 //!
 //! Every node sees which routes need a link. It waits for the route's back-off and for its own rank, and the first claim that is applied
 //! wins. So a dead node delays a route by one rank, and a node whose attempt has failed is not the next to try.
 //!
-//! A node makes at most 128 attempts at a time. If more routes wait, each replaces the oldest attempt that has taken 3 s, so domains that do
-//! not respond cannot keep others waiting. Domains that were reached before come first.
+//! If more routes wait than its [capacity](super::capacity) allows, domains that were reached before come first.
 
-use std::collections::{HashMap, HashSet, VecDeque};
-use std::sync::{Arc, Weak};
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-use tokio::task::JoinSet;
+use tokio::task::{Id, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
 use xmpp_core::router::SessionId;
 
 use super::Links;
+use super::capacity::{self, Attempts, Usage};
 
-/// The attempts to connect, oldest first.
-#[derive(Debug, Default)]
-struct Attempts(VecDeque<(Instant, Weak<Notify>)>);
-
-impl Attempts {
-    /// The slot for another attempt, which lasts until it is dropped, and is notified if the attempt must give way.
-    fn begin(&mut self, now: Instant) -> Option<Arc<Notify>> {
-        self.0.retain(|(_, slot)| slot.strong_count() > 0);
-        if self.0.len() >= MAX_ATTEMPTS {
-            let (_, oldest) = self.0.pop_front_if(|(began, _)| now >= *began + SLOW)?;
-            oldest.upgrade().inspect(|it| it.notify_one());
-        }
-        let slot = Arc::new(Notify::new());
-        self.0.push_back((now, Arc::downgrade(&slot)));
-        Some(slot)
-    }
+/// A route for which this node has a task.
+struct Served {
+    route: SessionId,
+    began: Instant,
+    eviction: CancellationToken,
 }
 
 /// A route that needs a link.
@@ -50,10 +39,12 @@ pub(super) async fn run(links: Arc<Links>) {
     let mut changes = links.applied.route_changes();
     let (mut welcome, mut gate) = (links.welcome.clone(), links.contact.watch());
     let (mut wanted, mut attempts) = (HashMap::new(), Attempts::default());
-    let (mut tasks, mut served) = (JoinSet::new(), HashMap::new());
+    let (mut tasks, mut served) = (JoinSet::new(), HashMap::<Id, Served>::new());
+    let mut capacities = links.capacity.subscribe();
     loop {
         changes.mark_unchanged();
-        let busy: HashSet<SessionId> = served.values().copied().collect();
+        let busy: HashSet<SessionId> = served.values().map(|it| it.route).collect();
+        let capacity = *capacities.borrow_and_update();
         wanted = scan(&links, &wanted);
         let (now, is_ready) = (Instant::now(), !links.is_shut() && links.contact.is_open());
         let free = wanted
@@ -62,18 +53,38 @@ pub(super) async fn run(links: Arc<Links>) {
         let (mut due, later): (Vec<_>, Vec<_>) = free.partition(|(_, it)| it.claim_at <= now);
         let mut next = later.iter().map(|(_, it)| it.claim_at).min();
         due.sort_unstable_by_key(|(id, it)| (it.is_unknown, it.claim_at, **id));
-        for (&route, it) in due {
-            let Some(slot) = attempts.begin(now) else {
-                next = Some(now + RANK_DELAY);
-                break;
-            };
+        let mut due = due.into_iter().peekable();
+        while let Some(&(&route, it)) = due.peek()
+            && served.len() < capacity.links
+            && let Some(slot) = attempts.begin(capacity.attempts, now)
+        {
             let (links, epoch) = (Arc::clone(&links), it.epoch);
-            let task = tasks.spawn(async move { links.serve(route, epoch, slot).await });
-            served.insert(task.id(), route);
+            let eviction = CancellationToken::new();
+            let evicted = eviction.clone();
+            let task = tasks.spawn(async move { links.serve(route, epoch, slot, evicted).await });
+            let began = now;
+            served.insert(
+                task.id(),
+                Served {
+                    route,
+                    began,
+                    eviction,
+                },
+            );
+            due.next();
+        }
+        if due.peek().is_some() || served.len() > capacity.links {
+            let overdue = due
+                .filter(|(_, it)| now >= it.claim_at + EVICTION_DELAY)
+                .count();
+            let free = overdue.min(capacity.attempts);
+            evict(&links, &served, capacity.links.saturating_sub(free));
+            next = Some(now + RANK_DELAY);
         }
         let is_waiting = !is_ready && !wanted.is_empty();
         tokio::select! {
             _ = changes.changed() => {}
+            _ = capacities.changed() => {}
             Ok(()) = welcome.changed(), if is_waiting => {}
             Ok(()) = gate.changed(), if is_waiting => {}
             () = sleep_until(next.unwrap_or(now)), if next.is_some() => {}
@@ -88,6 +99,27 @@ pub(super) async fn run(links: Arc<Links>) {
         while let Some(ended) = tasks.try_join_next_with_id() {
             served.remove(&ended.map_or_else(|error| error.id(), |(id, ())| id));
         }
+    }
+}
+
+/// Closes established links, so that at most `remaining` tasks stay.
+fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize) {
+    let staying = served.values().filter(|it| !it.eviction.is_cancelled());
+    let excess = staying.clone().count().saturating_sub(remaining);
+    if excess == 0 {
+        return;
+    }
+    let router = links.applied.router();
+    let established = staying.filter_map(|it| {
+        let session = router.session(it.route)?;
+        let usage = Usage {
+            is_busy: !session.queue.is_empty(),
+            began: it.began,
+        };
+        session.route()?.is_connected.then_some((usage, it))
+    });
+    for link in capacity::evicted(established.collect(), excess, Instant::now()) {
+        link.eviction.cancel();
     }
 }
 
@@ -122,30 +154,7 @@ fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId,
 }
 
 pub(super) const RANK_DELAY: Duration = Duration::from_millis(150);
-const MAX_ATTEMPTS: usize = 128;
-const SLOW: Duration = Duration::from_secs(3);
+/// How long a full node leaves a route to the other nodes before it closes a link for it.
+const EVICTION_DELAY: Duration = Duration::from_secs(1);
 const FEW_ROUTES: usize = 16;
 const SCAN_INTERVAL: Duration = Duration::from_millis(20);
-
-#[cfg(test)]
-mod tests {
-    use futures::FutureExt as _;
-
-    use super::*;
-
-    #[test]
-    fn only_a_slow_attempt_gives_way_and_only_if_all_slots_are_taken() {
-        let (mut attempts, now) = (Attempts::default(), Instant::now());
-        let mut slots: Vec<_> = std::iter::from_fn(|| attempts.begin(now)).collect();
-        assert_eq!(slots.len(), MAX_ATTEMPTS);
-        let notified = |slots: &[Arc<Notify>]| {
-            let mut all = slots.iter();
-            all.position(|it| it.notified().now_or_never().is_some())
-        };
-        slots.pop();
-        slots.extend(attempts.begin(now + SLOW));
-        assert_eq!((slots.len(), notified(&slots)), (MAX_ATTEMPTS, None));
-        assert!(attempts.begin(now + SLOW).is_some());
-        assert_eq!(notified(&slots), Some(0));
-    }
-}

@@ -59,8 +59,8 @@ struct Link<'a> {
     start: Instant,
     /// The queue has more than was written.
     has_more: bool,
-    /// The link was dialled with settings that have changed, so it closes as if its node stopped.
-    is_outdated: bool,
+    /// The link is evicted, or was dialled with settings that have changed, so it closes as if its node stopped.
+    is_unwanted: bool,
     /// The next stanza must wait until all earlier ones are confirmed.
     is_draining: bool,
     /// Exists while deferred replies are being delivered.
@@ -74,12 +74,12 @@ struct Link<'a> {
     broken: Option<(io::Error, Duration)>,
 }
 
-/// Serves a link until it ends, and closes it when `outdated` returns. Also returns the last position that was written.
+/// Serves a link until it ends, and closes it when `unwanted` returns. Also returns the last position that was written.
 pub(super) async fn serve(
     attachment: &Attachment<'_>,
     stream: Stream,
     negotiated: Negotiated,
-    outdated: impl Future<Output = ()>,
+    unwanted: impl Future<Output = ()>,
 ) -> (End, u64) {
     let links = attachment.links;
     let state = |it: &Session| (it.epoch, it.queue.confirmed());
@@ -99,7 +99,7 @@ pub(super) async fn serve(
         epoch,
         start: Instant::now(),
         has_more: true,
-        is_outdated: false,
+        is_unwanted: false,
         is_draining: false,
         completer: None,
         allowance: MAX_ALLOWANCE,
@@ -109,7 +109,7 @@ pub(super) async fn serve(
     };
     let mut gate = links.contact.watch();
     let mut alarm = std::pin::pin!(sleep_until(link.start));
-    let mut outdated = std::pin::pin!(outdated);
+    let mut unwanted = std::pin::pin!(unwanted);
     let end = loop {
         if let Err(end) = link.advance() {
             break end;
@@ -131,7 +131,7 @@ pub(super) async fn serve(
             },
             () = attachment.signal.changed() => {}
             () = rows(&mut link.completer) => {}
-            () = &mut outdated, if !link.is_outdated => link.is_outdated = true,
+            () = &mut unwanted, if !link.is_unwanted => link.is_unwanted = true,
             _ = gate.changed() => {}
             () = &mut alarm => {}
         }
@@ -238,7 +238,7 @@ impl Link<'_> {
                 false => Ok(()),
             };
         }
-        let is_stopping = self.is_outdated || self.attachment.links.is_shut();
+        let is_stopping = self.is_unwanted || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
                 (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
@@ -318,6 +318,10 @@ impl Link<'_> {
     fn lost(&self, detail: &str) -> End {
         match self.closing {
             _ if self.is_idle() => End::Closed,
+            // Without a failure, routes to servers that confirm nothing would evict each other for ever.
+            _ if self.is_unwanted && !self.in_flight.is_empty() => {
+                End::Failed(LinkFault::Lost, detail.to_owned())
+            }
             Some((Closing::Idle | Closing::Stopping, _)) => End::Closed,
             Some((Closing::Unanswered, _)) if self.is_sent() => {
                 let detail = format!("the server does not answer pings; {detail}");

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
-use xmpp_core::modules::federation::Change;
+use xmpp_core::modules::federation::{self, Change};
 use xmpp_core::router::{Command, OnConflict, SessionId, StanzaPacker};
 
 use self::cluster::{Cluster, LOCAL, REMOTE, packed, tls_for};
@@ -241,6 +241,28 @@ async fn a_node_that_stops_hands_over_without_duplicates() {
         assert!(cluster.drained().await < seconds(3));
         assert_eq!(duplicates(&cluster, 200), 0);
         assert_eq!(member.links.applied.streams(), 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_link_that_must_close_fails_only_if_its_stanzas_stay_unconfirmed() {
+    for (features, stalls_at) in [(SM, None), ("", None), (SM, Some(50)), ("", Some(50))] {
+        let cluster = federated(features).await;
+        cluster.send(0..1, "hello").await;
+        cluster.drained().await;
+        cluster.network.world().stalls_at = stalls_at;
+        cluster.send(1..100, "hello").await;
+        sleep(Duration::from_millis(10)).await;
+        let network = Change::Network("10.0.0.0/8".to_owned(), true);
+        cluster.change(network).await;
+        cluster
+            .until(|| cluster.network.world().dialled.len() == 2 || cluster.server().is_none())
+            .await;
+        assert!(cluster.drained().await < seconds(3));
+        let totals = federation::totals(&cluster.links().applied.router());
+        let failures: u64 = totals.failures.iter().sum();
+        assert_eq!(failures, u64::from(stalls_at.is_some()));
+        assert!(duplicates(&cluster, 100) <= stalls_at.unwrap_or(0));
     }
 }
 

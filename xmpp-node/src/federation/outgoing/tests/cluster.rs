@@ -25,6 +25,7 @@ use xmpp_core::stanza::{RoutedStanza, Stanza};
 use xmpp_core::stream::server::{DialbackSecret, header};
 use xmpp_node_api::config::{self, Clients};
 
+use super::super::capacity::Capacity;
 use super::super::negotiation::Credentials;
 use super::super::{Host, Links};
 use super::network::MockNetwork;
@@ -269,6 +270,7 @@ impl Member {
             welcome: welcome.subscribe(),
             host: Arc::new(TestHost),
             network: Arc::new(network.clone()),
+            capacity: watch::Sender::new(Capacity::of(usize::MAX)),
         };
         Self {
             links: Arc::new(links),
