@@ -48,9 +48,9 @@ def test_success_means_that_all_members_have_opened_or_closed_their_ports(harnes
         assert all(it in said for it in ("no abuse address", "not from a public CA", f"no certificate is valid for conference.{DOMAIN}"))
         for text in said, third.printed("cluster dns"):
             records = [line.split() for line in text.splitlines() if "-server._tcp" in line]
-            assert {(it[0], int(it[6]), it[7]) for it in records} == {
-                (f"{service}._tcp.{name}.", cluster.port + place, f"{member.name}.{DOMAIN}.")
-                for service, place in (("_xmpp-server", STARTTLS), ("_xmpps-server", DIRECT))
+            assert {(it[0], int(it[4]), int(it[6]), it[7]) for it in records} == {
+                (f"{service}._tcp.{name}.", priority, cluster.port + place, f"{member.name}.{DOMAIN}.")
+                for service, priority, place in (("_xmpp-server", 10, STARTTLS), ("_xmpps-server", 20, DIRECT))
                 for name in (DOMAIN, f"conference.{DOMAIN}")
                 for member in cluster.nodes
             }

@@ -2,11 +2,14 @@
 //! cluster is exposed to the outside.
 
 use serde_json::{Value, json};
+use xmpp_node_api::status::FederationPort;
 
 use crate::cluster::Cluster;
 use crate::crd::Expose;
 use crate::dns::ExternalAddress;
-use crate::names::{ADMIN_PORT, METRICS_PORT, PEER_PORT, SERVING, WEB_SOCKET_PORT_NAME};
+use crate::names::{
+    ADMIN_PORT, METRICS_PORT, PEER_PORT, SERVER_PORTS, SERVING, WEB_SOCKET_PORT_NAME,
+};
 
 /// The governing Service, which gives each pod a DNS name. It includes pods that are not ready, since members must find each other to
 /// become ready.
@@ -143,7 +146,13 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
         };
         for (owner, port) in &records {
             if let Some(number) = member.port(port) {
-                lines.push(format!("{owner} 60 IN SRV 10 10 {number} {target}."));
+                let priority = match SERVER_PORTS.map(|(name, _)| name == *port) {
+                    [false, false] => 10,
+                    [_, direct_tls] => FederationPort::srv_priority(direct_tls),
+                };
+                lines.push(format!(
+                    "{owner} 60 IN SRV {priority} 10 {number} {target}."
+                ));
             }
         }
     }

@@ -94,11 +94,14 @@ fn each_federated_name_gets_srv_records_and_a_place_in_the_certificate() {
     let mut cluster = cluster("federation");
     let mut member = outside("xmpp-0", "lb.example.net", &[]);
     member.ports.push(("xmpp-server".to_owned(), 30269));
+    member.ports.push(("xmpps-server".to_owned(), 30270));
     assert_eq!(
         zone_lines(&cluster, &[member]),
         [
             "_xmpp-server._tcp.conference.example.test. 60 IN SRV 10 10 30269 lb.example.net.",
+            "_xmpps-server._tcp.conference.example.test. 60 IN SRV 20 10 30270 lb.example.net.",
             "_xmpp-server._tcp.example.test. 60 IN SRV 10 10 30269 lb.example.net.",
+            "_xmpps-server._tcp.example.test. 60 IN SRV 20 10 30270 lb.example.net.",
         ]
     );
     let certified = |cluster: &Cluster| {

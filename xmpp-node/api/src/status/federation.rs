@@ -96,6 +96,18 @@ impl FederationPort {
             false => "_xmpp-server",
         }
     }
+
+    /// The priority of the SRV records of a port for remote servers.
+    ///
+    /// STARTTLS comes first, because ejabberd 24.12 misses a fast reply in the handshake of direct TLS when its host is busy. It then
+    /// bounces or drops its stanzas for up to five minutes.
+    #[must_use]
+    pub const fn srv_priority(direct_tls: bool) -> u16 {
+        match direct_tls {
+            true => 20,
+            false => 10,
+        }
+    }
 }
 
 /// The outgoing link from a local domain to a remote domain, with its queue.

@@ -10,7 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::Serialize;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{FederationState, call};
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::status::{FederationPort, NodeStatus};
 use xmpp_node_client::admin::AdminClient;
 
 use crate::{Answer, Failure, Output};
@@ -114,7 +114,9 @@ impl Records {
                 continue;
             };
             for port in &status.ports {
-                let data = format!("10 50 {} {}.", port.address.port(), member.target(domain));
+                let priority = FederationPort::srv_priority(port.direct_tls);
+                let (number, target) = (port.address.port(), member.target(domain));
+                let data = format!("{priority} 50 {number} {target}.");
                 let owners = status
                     .names
                     .iter()
