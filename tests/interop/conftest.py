@@ -22,6 +22,7 @@ from domain_controller import samba  # noqa: E402, F401
 from harness import TOLERANT, Authority, Cluster, Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
+from sites import recent_logs  # noqa: E402
 from stream import Stream  # noqa: E402
 
 #: Ceiling of one test, seconds.
@@ -105,6 +106,15 @@ def pytest_configure(config):
     config.pluginmanager.register(Deadlines(timeout=300))
     config.pluginmanager.register(workers)
     bounded.keep_cancellations()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """A stanza that is lost between servers leaves its trace only in their logs."""
+    report = yield
+    if report.failed:
+        report.sections += recent_logs()
+    return report
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
+from typing import ClassVar
 
 from foreign import need
 from hosts import Host
@@ -32,14 +33,25 @@ def records(domain: str, host: Host, service: str = "xmpp-server") -> list[str]:
 class Site:
     """A server with the domains `domain` and `rooms`."""
 
+    #: Those whose network exists.
+    existing: ClassVar[list["Site"]] = []
+
     def __init__(self, internet: Internet, domain: str, hosts: list[Host]) -> None:
         self.internet, self.domain, self.rooms, self.hosts = internet, domain, f"conference.{domain}", hosts
+        Site.existing.append(self)
+        internet.stack.callback(Site.existing.remove, self)
 
     def add_user(self, name: str, domain: str) -> None:
         raise NotImplementedError
 
     def logs(self) -> list[Path]:
         raise NotImplementedError
+
+
+def recent_logs() -> list[tuple[str, str]]:
+    """The name and the last lines of each log of the existing servers."""
+    logs = [log for site in Site.existing for log in site.logs() if log.exists()]
+    return [(str(log), "\n".join(log.read_text(errors="replace").splitlines()[-40:])) for log in logs]
 
 
 class Ours(Site):
