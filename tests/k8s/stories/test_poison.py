@@ -48,7 +48,7 @@ def test_the_documented_command_lets_all_pods_continue(bed: Bed, cluster: Cluste
         texts = ("before", f"poison:{fault}", "after")
         client.send("".join(f"<message type='chat' to='{bob}@{DOMAIN}'><body>{text}</body></message>" for text in texts))
         pod, step = eventually(halted, "a log names the step", within=CHANGE)
-    # By the time an administrator acts, Kubernetes and the operator have noticed.
+    # By the time an administrator acts, Kubernetes and the operator have noticed. A step that hangs is still only reported as slow.
     eventually(lambda: not any(map(ready, [cluster.read(), *cluster.pods()])), "nothing is ready", within=CHANGE)
     print(cluster.condition("Ready")["message"])
 

@@ -6,7 +6,7 @@ use clap::Args;
 use tokio::time::{Instant, sleep};
 use xmpp_node::identity::SKIPPED;
 use xmpp_node::poison::{self, Halt, Verdict};
-use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::progress::told;
 
 use crate::home::{Home, local, process};
@@ -43,14 +43,24 @@ impl SkipArguments {
         }
         let dir = home.state()?;
         let read = || Halt::read(&dir).map_err(|error| local(&dir, &error));
-        let began = Instant::now();
         let is_undecided = |halt: Option<Halt>| {
             halt.is_none_or(|it| it.verdict == Verdict::NoMajority && !self.force)
         };
-        while is_undecided(read()?) && began.elapsed() < EXCHANGE && client.status().await.is_err()
+        let (asked_at, mut halted_at) = (Instant::now(), None);
+        while is_undecided(read()?)
+            && let Err(error) = client.status().await
         {
+            // A step that hangs blocks the node until its timeout. The exchange begins only then.
+            if is_unresponsive(&error) {
+                if asked_at.elapsed() > RESTART {
+                    return Err(error.into());
+                }
+            } else if halted_at.get_or_insert_with(Instant::now).elapsed() > EXCHANGE {
+                break;
+            }
             sleep(POLL).await;
         }
+        let began = Instant::now();
         let Halt { fault, verdict } = self.check(read()?)?;
         let list = poison::skip_list_with(&dir, &fault).map_err(|error| local(&dir, &error))?;
         Home::new(dir.clone()).write(SKIPPED, &list)?;
@@ -121,4 +131,14 @@ impl SkipArguments {
             Verdict::Safe | Verdict::NoMajority => Ok(halt),
         }
     }
+}
+
+const fn is_unresponsive(error: &ClientError) -> bool {
+    matches!(
+        error,
+        ClientError::Unreachable {
+            obstacle: Obstacle::Unresponsive,
+            ..
+        }
+    )
 }
