@@ -274,11 +274,17 @@ async def test_links_take_turns_within_the_open_files(harness: Harness) -> None:
         name = re.search(r" to='(.*?)'", (await reader.readuntil(b"xml:lang='en'>")).decode())[1]
         links.add(name)
         peak = max(peak, len(links))
-        writer.write((header(name).replace(">", " id='1'>") + "<stream:features/>").encode())
-        await reader.readuntil(b"</db:result>")
-        writer.write(f"<db:result from='{name}' to='{DOMAIN}' type='valid'/>".encode())
-        await reader.readuntil(b"</message>")
+        opening = header(name).replace(">", " id='1'>") + "<stream:features>{}</stream:features>"
+        for answer, awaited in (
+            (opening.format(f"<mechanisms xmlns='{SASL}'><mechanism>EXTERNAL</mechanism></mechanisms>"), "</auth>"),
+            (f"<success xmlns='{SASL}'/>", "xml:lang='en'>"),
+            (opening.format(f"<sm xmlns='{SM}'/>"), "<enable"),
+            (f"<enabled xmlns='{SM}'/>", "</message>"),
+        ):
+            writer.write(answer.encode())
+            await reader.readuntil(awaited.encode())
         received.append(name)
+        writer.write(f"<a xmlns='{SM}' h='1'/>".encode())
         await reader.readuntil(b"</stream:stream>")
         links.remove(name)
         writer.write(b"</stream:stream>")

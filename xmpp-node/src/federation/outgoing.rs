@@ -33,7 +33,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures::FutureExt as _;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -136,7 +135,7 @@ impl Links {
         claims::run(self).await;
     }
 
-    /// Claims a route, connects, and serves the link until it ends or is `evicted`. `slot` is held until the attempt to connect ends.
+    /// Claims a route, connects, and serves the link until it ends or is `evicted`. `slot` is held until a stream is open.
     async fn serve(
         &self,
         id: SessionId,
@@ -165,16 +164,25 @@ impl Links {
         let (local, remote) = (local.as_str(), remote.as_str());
         let (pair, deadline) = (Pair { local, remote }, Instant::now() + ATTEMPT_TIMEOUT);
         let settings = self.dial_settings(remote);
+        let opened = Notify::new();
         let connecting = async {
-            self.dial(pair, &self.discover(remote).await?, deadline)
+            self.dial(pair, &self.discover(remote).await?, deadline, &opened)
                 .await
+        };
+        let displaced = async {
+            tokio::select! {
+                biased;
+                () = opened.notified() => {}
+                () = slot.notified() => return,
+            }
+            drop(slot);
+            std::future::pending().await
         };
         let dialled = tokio::select! {
             dialled = connecting => dialled,
-            () = slot.notified() => Err(Failure::new(LinkFault::Connect, DISPLACED)),
+            () = displaced => Err(Failure::new(LinkFault::Connect, DISPLACED)),
             () = attachment.ended() => return,
         };
-        drop(slot);
         let (end, written) = match dialled {
             Ok(Dialled {
                 stream,
@@ -186,8 +194,7 @@ impl Links {
                 }
                 debug!(local, remote, address = %candidate, ?negotiated, "outgoing link established");
                 let outdated = self.dial_settings_change(remote, settings);
-                let unwanted = evicted.run_until_cancelled(outdated).map(drop);
-                link::serve(&attachment, stream, negotiated, unwanted).await
+                link::serve(&attachment, stream, negotiated, outdated, &evicted).await
             }
             Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
         };
@@ -245,6 +252,7 @@ impl Links {
         pair: Pair<'_>,
         discovered: &Discovered,
         deadline: Instant,
+        opened: &Notify,
     ) -> Result<Dialled, Failure> {
         let credentials = self.host.credentials(pair.local).await;
         let no_key = || Failure::new(LinkFault::Connect, "this node has no sealing key yet");
@@ -254,6 +262,7 @@ impl Links {
             pair,
             credentials: &credentials.ok_or_else(no_key)?,
             deadline,
+            opened,
         };
         dialer.dial().await
     }

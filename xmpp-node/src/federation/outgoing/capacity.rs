@@ -1,11 +1,14 @@
 //! Bounds the attempts to connect and the links of one node by its open files, and chooses those that give way to waiting routes.
 //!
+//! Routes wait in turns of their *senders*, who have queued their first stanzas. So one who writes to many domains delays only itself.
+//!
 //! | Limit reached | What gives way |
 //! |---|---|
-//! | attempts | the oldest attempt that has taken [`SLOW`], so domains that do not respond cannot keep others waiting |
-//! | links | idle links, oldest first; then busy ones that are older than [`SLOW`]. They close in order, and their routes wait for a new link |
+//! | attempts | the oldest attempt that has opened no stream within [`SLOW`], so domains that do not respond cannot keep others waiting |
+//! | links | links of the sender that has the most: idle ones, then busy ones that are older than [`SLOW`]. They close when all that they have written is confirmed |
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -51,18 +54,35 @@ impl Attempts {
     }
 }
 
-/// An established link. The order of the fields is the order in which links give way.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// Sorts waiting routes by their turns, and returns these too. A turn is the number of links and earlier routes of the same sender.
+pub(super) fn in_turns<T>(
+    routes: impl Iterator<Item = (u64, T)>,
+    mut links_by_sender: HashMap<u64, usize>,
+) -> Vec<(usize, T)> {
+    let numbered = routes.map(|(sender, route)| {
+        let count = links_by_sender.entry(sender).or_default();
+        *count += 1;
+        (*count - 1, route)
+    });
+    let mut all: Vec<_> = numbered.collect();
+    all.sort_by_key(|(turn, _)| *turn);
+    all
+}
+
+/// An established link.
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Usage {
+    /// The number of links of its sender.
+    pub(super) sender_links: usize,
     pub(super) is_busy: bool,
     pub(super) began: Instant,
 }
 
-/// Up to `count` of these links, which must close.
-pub(super) fn evicted<T>(mut links: Vec<(Usage, T)>, count: usize, now: Instant) -> Vec<T> {
-    links.retain(|(it, _)| !it.is_busy || now >= it.began + SLOW);
-    links.sort_unstable_by_key(|(usage, _)| *usage);
-    links.into_iter().take(count).map(|(_, it)| it).collect()
+/// The links that may give way to a route with this turn, in the order in which they do.
+pub(super) fn evictable<T>(mut links: Vec<(Usage, T)>, turn: usize, now: Instant) -> Vec<T> {
+    links.retain(|(it, _)| it.sender_links >= turn && (!it.is_busy || now >= it.began + SLOW));
+    links.sort_unstable_by_key(|(it, _)| (Reverse(it.sender_links), it.is_busy, it.began));
+    links.into_iter().map(|(_, it)| it).collect()
 }
 
 #[cfg(test)]
@@ -100,22 +120,42 @@ mod tests {
     }
 
     #[test]
-    fn idle_links_give_way_first_and_a_new_busy_link_stays() {
+    fn a_sender_with_many_routes_waits_behind_the_others() {
+        let routes = [(1, "a"), (1, "b"), (2, "c"), (2, "d"), (3, "e")];
+        let sorted = in_turns(routes.into_iter(), HashMap::from([(1, 5)]));
+        assert_eq!(sorted, [(0, "c"), (0, "e"), (1, "d"), (5, "a"), (6, "b")]);
+    }
+
+    #[test]
+    fn the_largest_sender_gives_way_first_and_a_new_busy_link_stays() {
         let start = Instant::now();
-        let link = |name, is_busy, seconds| {
+        let link = |name, sender_links, is_busy, seconds| {
             let began = start + Duration::from_secs(seconds);
-            (Usage { is_busy, began }, name)
+            (
+                Usage {
+                    sender_links,
+                    is_busy,
+                    began,
+                },
+                name,
+            )
         };
         let links = vec![
-            link("new and busy", true, 9),
-            link("old and busy", true, 0),
-            link("new and idle", false, 9),
-            link("old and idle", false, 1),
+            link("of another sender", 1, false, 0),
+            link("new and busy", 4, true, 9),
+            link("old and busy", 4, true, 0),
+            link("new and idle", 4, false, 9),
+            link("old and idle", 4, false, 1),
         ];
-        let order = ["old and idle", "new and idle", "old and busy"];
-        for count in 0..=4 {
-            let chosen = evicted(links.clone(), count, start + Duration::from_secs(10));
-            assert_eq!(chosen, order[..count.min(3)]);
+        let order = [
+            "old and idle",
+            "new and idle",
+            "old and busy",
+            "of another sender",
+        ];
+        for (turn, count) in [(0, 4), (1, 4), (4, 3), (5, 0)] {
+            let chosen = evictable(links.clone(), turn, start + Duration::from_secs(10));
+            assert_eq!(chosen, order[..count]);
         }
     }
 }

@@ -3,16 +3,17 @@
 //! Every node sees which routes need a link. It waits for the route's back-off and for its own rank, and the first claim that is applied
 //! wins. So a dead node delays a route by one rank, and a node whose attempt has failed is not the next to try.
 //!
-//! If more routes wait than its [capacity](super::capacity) allows, domains that were reached before come first.
+//! If more routes wait than its [`capacity`] allows, their senders take turns, and domains that were reached before come first.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::{Id, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
-use xmpp_core::router::SessionId;
+use xmpp_core::router::{Session, SessionId};
 
 use super::Links;
 use super::capacity::{self, Attempts, Usage};
@@ -20,6 +21,7 @@ use super::capacity::{self, Attempts, Usage};
 /// A route for which this node has a task.
 struct Served {
     route: SessionId,
+    sender: u64,
     began: Instant,
     eviction: CancellationToken,
 }
@@ -32,6 +34,7 @@ struct Wanted {
     since: u64,
     claim_at: Instant,
     is_unknown: bool,
+    sender: u64,
 }
 
 /// Claims routes and serves them, for ever. It has no timer while no route waits.
@@ -53,33 +56,38 @@ pub(super) async fn run(links: Arc<Links>) {
         let (mut due, later): (Vec<_>, Vec<_>) = free.partition(|(_, it)| it.claim_at <= now);
         let mut next = later.iter().map(|(_, it)| it.claim_at).min();
         due.sort_unstable_by_key(|(id, it)| (it.is_unknown, it.claim_at, **id));
-        let mut due = due.into_iter().peekable();
-        while let Some(&(&route, it)) = due.peek()
+        let due = due.into_iter().map(|(route, it)| (it.sender, (*route, it)));
+        let mut due = VecDeque::from(capacity::in_turns(due, by_sender(&served)));
+        while let Some(&(_, (route, &Wanted { epoch, sender, .. }))) = due.front()
             && served.len() < capacity.links
             && let Some(slot) = attempts.begin(capacity.attempts, now)
         {
-            let (links, epoch) = (Arc::clone(&links), it.epoch);
-            let eviction = CancellationToken::new();
+            let (links, eviction) = (Arc::clone(&links), CancellationToken::new());
             let evicted = eviction.clone();
             let task = tasks.spawn(async move { links.serve(route, epoch, slot, evicted).await });
-            let began = now;
             served.insert(
                 task.id(),
                 Served {
                     route,
-                    began,
+                    sender,
+                    began: now,
                     eviction,
                 },
             );
-            due.next();
+            due.pop_front();
         }
-        if due.peek().is_some() || served.len() > capacity.links {
-            let overdue = due
-                .filter(|(_, it)| now >= it.claim_at + EVICTION_DELAY)
-                .count();
-            let free = overdue.min(capacity.attempts);
-            evict(&links, &served, capacity.links.saturating_sub(free));
+        if !due.is_empty() || served.len() > capacity.links {
             next = Some(now + RANK_DELAY);
+        }
+        if served.len() >= capacity.links {
+            due.retain(|(_, (_, it))| now >= it.claim_at + EVICTION_DELAY);
+            let turn = due.front().map_or(0, |(turn, _)| *turn);
+            evict(
+                &links,
+                &served,
+                capacity.links.saturating_sub(due.len()),
+                turn,
+            );
         }
         let is_waiting = !is_ready && !wanted.is_empty();
         tokio::select! {
@@ -102,23 +110,34 @@ pub(super) async fn run(links: Arc<Links>) {
     }
 }
 
-/// Closes established links, so that at most `remaining` tasks stay.
-fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize) {
+/// The number of tasks of each sender.
+fn by_sender(served: &HashMap<Id, Served>) -> HashMap<u64, usize> {
+    let mut counts = HashMap::new();
+    for it in served.values() {
+        *counts.entry(it.sender).or_default() += 1;
+    }
+    counts
+}
+
+/// Closes established links for a route with this `turn`, so that at most `remaining` tasks stay.
+fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: usize) {
     let staying = served.values().filter(|it| !it.eviction.is_cancelled());
     let excess = staying.clone().count().saturating_sub(remaining);
     if excess == 0 {
         return;
     }
-    let router = links.applied.router();
+    let (router, counts) = (links.applied.router(), by_sender(served));
     let established = staying.filter_map(|it| {
         let session = router.session(it.route)?;
         let usage = Usage {
+            sender_links: *counts.get(&it.sender)?,
             is_busy: !session.queue.is_empty(),
             began: it.began,
         };
         session.route()?.is_connected.then_some((usage, it))
     });
-    for link in capacity::evicted(established.collect(), excess, Instant::now()) {
+    let candidates = capacity::evictable(established.collect(), turn, Instant::now());
+    for link in candidates.into_iter().take(excess) {
         link.eviction.cancel();
     }
 }
@@ -146,11 +165,19 @@ fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId,
                 since,
                 claim_at: now + back_off + RANK_DELAY * rank,
                 is_unknown: route.reached.is_none(),
+                sender: first_sender(session),
             }
         });
         wanted.insert(id, entry);
     }
     wanted
+}
+
+/// A hash of the bare JID that has queued the first stanza of a route.
+fn first_sender(session: &Session) -> u64 {
+    let first = session.queue.after(session.queue.confirmed()).next();
+    let from = first.and_then(|it| it.stanza.from()).unwrap_or_default();
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(from.split('/').next())
 }
 
 pub(super) const RANK_DELAY: Duration = Duration::from_millis(150);

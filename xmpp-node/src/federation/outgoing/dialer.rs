@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::debug;
 use xmpp_core::router::LinkFault;
@@ -34,6 +35,8 @@ pub(super) struct Dialer<'a> {
     pub(super) pair: Pair<'a>,
     pub(super) credentials: &'a Credentials,
     pub(super) deadline: Instant,
+    /// Notified when a candidate has opened a stream.
+    pub(super) opened: &'a Notify,
 }
 
 /// The failures of a round, by the index of the candidate.
@@ -44,6 +47,7 @@ impl Dialer<'_> {
     pub(super) async fn dial(&self) -> Result<Dialled, Failure> {
         let mut failures = Failures::new();
         while let Some((index, mut stream)) = self.race(&mut failures).await {
+            self.opened.notify_one();
             let authenticating = stream.authenticate(self.pair, &self.credentials.dialback);
             let failure = match timeout_at(self.deadline, authenticating).await {
                 Ok(Ok(negotiated)) => {

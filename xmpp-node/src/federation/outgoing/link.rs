@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, split};
 use tokio::time::{Instant, sleep_until, timeout};
+use tokio_util::sync::CancellationToken;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
 use xmpp_core::router::{LinkFault, Session, ping_id};
@@ -59,8 +60,10 @@ struct Link<'a> {
     start: Instant,
     /// The queue has more than was written.
     has_more: bool,
-    /// The link is evicted, or was dialled with settings that have changed, so it closes as if its node stopped.
-    is_unwanted: bool,
+    /// The link was dialled with settings that have changed, so it closes as if its node stopped.
+    is_outdated: bool,
+    /// The link writes no further stanza, and closes when the others are confirmed.
+    is_evicted: bool,
     /// The next stanza must wait until all earlier ones are confirmed.
     is_draining: bool,
     /// Exists while deferred replies are being delivered.
@@ -74,12 +77,13 @@ struct Link<'a> {
     broken: Option<(io::Error, Duration)>,
 }
 
-/// Serves a link until it ends, and closes it when `unwanted` returns. Also returns the last position that was written.
+/// Serves a link until it ends, and closes it when `outdated` returns or it is `evicted`. Also returns the last position that was written.
 pub(super) async fn serve(
     attachment: &Attachment<'_>,
     stream: Stream,
     negotiated: Negotiated,
-    unwanted: impl Future<Output = ()>,
+    outdated: impl Future<Output = ()>,
+    evicted: &CancellationToken,
 ) -> (End, u64) {
     let links = attachment.links;
     let state = |it: &Session| (it.epoch, it.queue.confirmed());
@@ -99,7 +103,8 @@ pub(super) async fn serve(
         epoch,
         start: Instant::now(),
         has_more: true,
-        is_unwanted: false,
+        is_outdated: false,
+        is_evicted: false,
         is_draining: false,
         completer: None,
         allowance: MAX_ALLOWANCE,
@@ -109,7 +114,8 @@ pub(super) async fn serve(
     };
     let mut gate = links.contact.watch();
     let mut alarm = std::pin::pin!(sleep_until(link.start));
-    let mut unwanted = std::pin::pin!(unwanted);
+    let mut outdated = std::pin::pin!(outdated);
+    let mut evicted = std::pin::pin!(evicted.cancelled());
     let end = loop {
         if let Err(end) = link.advance() {
             break end;
@@ -131,7 +137,11 @@ pub(super) async fn serve(
             },
             () = attachment.signal.changed() => {}
             () = rows(&mut link.completer) => {}
-            () = &mut unwanted, if !link.is_unwanted => link.is_unwanted = true,
+            () = &mut outdated, if !link.is_outdated => link.is_outdated = true,
+            () = &mut evicted, if !link.is_evicted => {
+                link.is_evicted = true;
+                link.in_flight.hurry();
+            }
             _ = gate.changed() => {}
             () = &mut alarm => {}
         }
@@ -171,7 +181,7 @@ impl Link<'_> {
                 return Err(End::Failed(LinkFault::Lost, detail.to_owned()));
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
-            if self.closing.is_none() && attachment.links.contact.is_open() {
+            if self.closing.is_none() && !self.is_evicted && attachment.links.contact.is_open() {
                 self.fill_in_turns(&router, session, now);
             }
             self.has_more = session.queue.end() > self.in_flight.written();
@@ -238,7 +248,7 @@ impl Link<'_> {
                 false => Ok(()),
             };
         }
-        let is_stopping = self.is_unwanted || self.attachment.links.is_shut();
+        let is_stopping = self.is_outdated || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
                 (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
@@ -263,7 +273,9 @@ impl Link<'_> {
             self.close(None);
             let until = now + UNANSWERED_CLOSE_TIMEOUT + self.in_flight.time_to_drain();
             self.closing = Some((Closing::Unanswered, until));
-        } else if self.is_idle() && now >= self.idle_at {
+        } else if (self.is_idle() && now >= self.idle_at)
+            || (self.is_evicted && self.in_flight.is_empty())
+        {
             self.close(None);
             self.closing = Some((Closing::Idle, now + CLOSE_TIMEOUT));
         } else {
@@ -318,10 +330,6 @@ impl Link<'_> {
     fn lost(&self, detail: &str) -> End {
         match self.closing {
             _ if self.is_idle() => End::Closed,
-            // Without a failure, routes to servers that confirm nothing would evict each other for ever.
-            _ if self.is_unwanted && !self.in_flight.is_empty() => {
-                End::Failed(LinkFault::Lost, detail.to_owned())
-            }
             Some((Closing::Idle | Closing::Stopping, _)) => End::Closed,
             Some((Closing::Unanswered, _)) if self.is_sent() => {
                 let detail = format!("the server does not answer pings; {detail}");

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use xmpp_core::modules::federation::{self, Change};
-use xmpp_core::router::{Command, OnConflict, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, LinkFault, OnConflict, SessionId, StanzaPacker};
 
 use self::cluster::{Cluster, LOCAL, REMOTE, packed, tls_for};
 use self::network::Listener;
@@ -245,24 +245,23 @@ async fn a_node_that_stops_hands_over_without_duplicates() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_link_that_must_close_fails_only_if_its_stanzas_stay_unconfirmed() {
-    for (features, stalls_at) in [(SM, None), ("", None), (SM, Some(50)), ("", Some(50))] {
+async fn links_that_take_turns_repeat_nothing_and_do_not_fail() {
+    for features in [SM, ""] {
         let cluster = federated(features).await;
-        cluster.send(0..1, "hello").await;
+        cluster.tasks[1].abort();
+        cluster.members[0].links.set_files(0);
+        cluster.network.world().rate = Some(30);
+        cluster.send(0..4, &"x".repeat(200_000)).await;
+        // The only link must give way to a route of the same sender.
+        let text = format!("<message from='ann@{LOCAL}/r' to='bob@c.test' id='c'/>");
+        cluster.until(|| cluster.server().is_some()).await;
+        cluster.submit(&text, "c.test").await;
         cluster.drained().await;
-        cluster.network.world().stalls_at = stalls_at;
-        cluster.send(1..100, "hello").await;
-        sleep(Duration::from_millis(10)).await;
-        let network = Change::Network("10.0.0.0/8".to_owned(), true);
-        cluster.change(network).await;
-        cluster
-            .until(|| cluster.network.world().dialled.len() == 2 || cluster.server().is_none())
-            .await;
-        assert!(cluster.drained().await < seconds(3));
+        assert_eq!(cluster.received(), [0, 1, 2, 3]);
+        assert!(cluster.network.world().dialled.len() > 1, "it gave way");
+        cluster.until(|| cluster.bounces().len() == 1).await;
         let totals = federation::totals(&cluster.links().applied.router());
-        let failures: u64 = totals.failures.iter().sum();
-        assert_eq!(failures, u64::from(stalls_at.is_some()));
-        assert!(duplicates(&cluster, 100) <= stalls_at.unwrap_or(0));
+        assert_eq!(totals.failures[LinkFault::Lost as usize], 0);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tokio::sync::Notify;
 use tokio::time::{Instant, timeout, timeout_at};
 use xmpp_core::router::{Command, RouteStep, Session, SessionId, trial_ping_id};
 use xmpp_core::stream::confirmation::Mode;
@@ -52,7 +53,9 @@ impl Links {
             mut stream,
             negotiated,
             candidate,
-        } = self.dial(pair, &discovered, deadline).await?;
+        } = self
+            .dial(pair, &discovered, deadline, &Notify::new())
+            .await?;
         let tls = if candidate.direct_tls {
             "direct TLS"
         } else {

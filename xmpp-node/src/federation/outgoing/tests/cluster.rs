@@ -202,7 +202,12 @@ impl Cluster {
             )
         };
         let text: String = ids.map(message).collect();
-        let (command, raw) = packed(&text, REMOTE).finish(CLIENT, self.stream);
+        self.submit(&text, REMOTE).await;
+    }
+
+    /// The client sends these stanzas to the domain `to`.
+    pub(super) async fn submit(&self, text: &str, to: &str) {
+        let (command, raw) = packed(text, to).finish(CLIENT, self.stream);
         let request = self.links().proposals.push(command, raw);
         self.links().applied.wait_for(request).await;
     }

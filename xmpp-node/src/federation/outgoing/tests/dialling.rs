@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use tokio::sync::Notify;
 use tokio::time::Instant;
 use xmpp_core::modules::federation::{Address, Change};
 use xmpp_core::router::LinkFault;
@@ -53,7 +54,12 @@ async fn cause(cluster: &Cluster, remote: &str) -> Option<LinkFault> {
     let deadline = Instant::now() + seconds(60);
     let attempt = async {
         links
-            .dial(pair, &links.discover(remote).await?, deadline)
+            .dial(
+                pair,
+                &links.discover(remote).await?,
+                deadline,
+                &Notify::new(),
+            )
             .await
     };
     attempt.await.err().map(|it| it.cause)
