@@ -1,6 +1,7 @@
-"""Third-party clients at our cluster and at Prosody or ejabberd, and the same servers in a network that has only IPv6."""
+"""Third-party clients at our cluster and at Prosody or ejabberd, and the same servers with IPv6."""
 
 import asyncio
+import json
 from collections.abc import Iterator
 
 import pytest
@@ -149,3 +150,23 @@ async def test_servers_that_have_only_ipv6_federate(tmp_path_factory: pytest.Tem
         await bob.tell(ann, "and back")
         steps = (await asyncio.to_thread(ann.site.xmpp, "federation", "test", bob.domain))["steps"]
         assert steps[-1]["step"] == "incoming" and f"[{bob.site.host.address}]:{STARTTLS}" in str(steps), steps
+
+
+async def test_a_member_with_both_ip_versions_is_published_and_reached_by_both(tmp_path_factory: pytest.TempPathFactory) -> None:
+    with world_of(tmp_path_factory, "stable") as world:
+        ours, peer = await world.sites("twin", "prosody")
+        (member,), addresses = ours.hosts, {ours: "2001:db8::a", peer: "2001:db8::b"}
+        for site, address in addresses.items():
+            world.internet.ip(site.hosts[0], f"address add {address}/64 nodad dev a")
+        for words in ("listen", member.address, addresses[ours]), ("disable",), ("enable",):
+            ours.text(*words)
+        ours.whole()
+        zone = ours.zone()
+        assert [line.split()[3:] for line in zone if line.startswith(f"{member.name}.")] == [["A", member.address], ["AAAA", addresses[ours]]]
+        ours.publish()
+        assert json.loads(ours.run("-o", "json", "doctor").stdout)["looked_at"]["nodes_asked"] == 1
+
+        world.internet.publish(ours.domain, [line for line in zone if " A " not in line])
+        ann, bob = await world.namesakes("twin", "prosody")
+        await bob.tell(ann, "by IPv6")
+        await ann.tell(bob, "by IPv4")

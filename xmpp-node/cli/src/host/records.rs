@@ -114,6 +114,7 @@ impl Records {
                 continue;
             };
             for port in &status.ports {
+                lines.extend(member.other_family(domain, port.address.ip()));
                 let priority = FederationPort::srv_priority(port.direct_tls);
                 let (number, target) = (port.address.port(), member.target(domain));
                 let data = format!("{priority} 50 {number} {target}.");
@@ -185,6 +186,17 @@ impl Records {
 }
 
 impl Member<'_> {
+    /// The record for an address at which it listens, if it advertises an address of the other IP version.
+    fn other_family(&self, domain: &str, ip: IpAddr) -> Option<String> {
+        let kind = match (self.host.parse().ok()?, ip) {
+            _ if ip.is_unspecified() || ip.is_loopback() => return None,
+            (IpAddr::V4(_), IpAddr::V6(_)) => "AAAA",
+            (IpAddr::V6(_), IpAddr::V4(_)) => "A",
+            _ => return None,
+        };
+        Some(line(domain, &self.target(domain), kind, &ip.to_string()))
+    }
+
     /// The name of its host in DNS.
     fn target(&self, domain: &str) -> String {
         if self.host.parse::<IpAddr>().is_err() {
@@ -288,6 +300,27 @@ mod tests {
                 found.split_whitespace().collect::<Vec<_>>().join(" "),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn a_member_with_both_ip_versions_gets_a_second_address_record() {
+        for (host, listening, expected) in [
+            ("192.0.2.1", "2001:db8::1", Some("AAAA 2001:db8::1")),
+            ("2001:db8::1", "192.0.2.1", Some("A 192.0.2.1")),
+            ("192.0.2.1", "10.0.0.1", None),
+            ("192.0.2.1", "::", None),
+            ("192.0.2.1", "::1", None),
+            ("b.test", "2001:db8::1", None),
+        ] {
+            let member = Member {
+                name: "one",
+                host,
+                offset: 0,
+            };
+            let record = member.other_family("a.test", listening.parse().expect("an address"));
+            let data = record.as_deref().and_then(|it| it.split(" IN ").nth(1));
+            assert_eq!(data, expected, "{host} at {listening}");
         }
     }
 

@@ -38,8 +38,16 @@ pub(super) fn admin_ports(facts: &Facts) -> Vec<HostPort> {
         .statuses()
         .map(|status| status.address.host())
         .collect();
-    for (_, host) in hosts(facts) {
-        let known = own.contains(&host.to_string().as_str());
+    let is_member = |ip: &IpAddr| {
+        let mut peers = facts.statuses().flat_map(|status| &status.peers);
+        let host = ip.to_string();
+        own.contains(&host.as_str()) || peers.any(|peer| peer.address.host() == host)
+    };
+    for (target, host) in hosts(facts) {
+        // A member with both IP versions is asked at the address that it advertises.
+        let mut others = addresses(facts, &target).into_iter();
+        let known =
+            is_member(&host) || others.any(|it| it.is_ipv4() != host.is_ipv4() && is_member(&it));
         if let Ok(at) = HostPort::new(&host.to_string(), port)
             && !known
         {
