@@ -24,6 +24,8 @@ BREAKOUT_ROOMS = 20
 ROOM = f"crowd@{MUC}"
 #: Seconds that one step may take.
 PATIENCE = 600
+#: Seconds between the actions of a participant of the other conference. A faster guest would measure its own throttling.
+PAUSE = 1
 #: Nobody may lose its connection with the default timing.
 CLUSTER_SETTINGS = []
 
@@ -144,6 +146,7 @@ async def measure(cluster: Cluster) -> None:
         began = time.monotonic()
         await answer
         waits.append(time.monotonic() - began)
+        await asyncio.sleep(PAUSE)
 
     async def trip(party: Party) -> None:
         name = f"{party.at}-{next(party.ids)}"
