@@ -16,11 +16,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 ---
 # Source: xmpp-operator/templates/crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -3984,11 +3984,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -4003,11 +4003,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -4025,11 +4025,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -4094,11 +4094,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -4117,11 +4117,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4140,11 +4140,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4163,11 +4163,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.4.0"
+    helm.sh/chart: "xmpp-operator-0.5.0"
 spec:
   replicas: 2
   selector:
@@ -4179,11 +4179,11 @@ spec:
       labels:
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/instance: "xmpp-operator"
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: xmpp-cluster
         app.kubernetes.io/managed-by: "Helm"
-        helm.sh/chart: "xmpp-operator-0.4.0"
+        helm.sh/chart: "xmpp-operator-0.5.0"
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -4195,7 +4195,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.4.0"
+          image: "localhost/xmpp-operator:0.5.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -4211,7 +4211,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.4.0"
+              value: "localhost/xmpp-node:0.5.0"
             - name: XMPP_CLUSTER_DOMAIN
               value: "cluster.local"
             - name: XMPP_LOG

@@ -63,6 +63,7 @@ impl Release {
             (0, 2) => Some(4),
             (0, 3) => Some(5),
             (0, 4) => Some(6),
+            (0, 5) => Some(7),
             _ => None,
         }
     }

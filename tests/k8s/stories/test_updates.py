@@ -58,7 +58,7 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 
         command = re.search("`(.+)`", cluster.condition("UpdateAvailable")["message"])[1]
         bed.kubectl(*shlex.split(command)[1:])
-        eventually(lambda: versions(cluster) == {"0.4.0"} and cluster.whole(3), "all are updated", within=ROLL)
+        eventually(lambda: versions(cluster) == {"0.5.0"} and cluster.whole(3), "all are updated", within=ROLL)
         assert cluster.condition("UpdateAvailable")["status"] == "False"
         eventually(lambda: cluster.status()["level"] == 0, "members can still go back", within=30)
 
@@ -72,7 +72,7 @@ def test_members_go_forward_back_and_forward_under_1000_messages_a_second(operat
     identities = cluster.identities()
     operator.install()
     with traffic(*ends, 1000) as flow:
-        for tag, version in (("dev", "0.4.0"), ("released", "0.1.0"), ("dev", "0.4.0")):
+        for tag, version in (("dev", "0.5.0"), ("released", "0.1.0"), ("dev", "0.5.0")):
             cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
             eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)
     print(f"{flow.sent} messages, longest gap {flow.longest_gap():.2f} s")

@@ -25,7 +25,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(6);
+    pub const NEWEST: Self = Self(7);
     /// From this level on, the rules for several devices of a user are in force.
     pub const DEVICES: Self = Self(2);
     /// The first level with chat rooms.
@@ -44,6 +44,8 @@ impl Level {
     pub const V0_3: Self = Self(5);
     /// The level of release 0.4.
     pub const V0_4: Self = Self(6);
+    /// The level of release 0.5.
+    pub const V0_5: Self = Self(7);
 
     /// Whether this is a level of release 0.1 or 0.2. Code behind this condition is no rule of today.
     #[must_use]
