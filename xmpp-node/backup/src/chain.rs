@@ -4,6 +4,9 @@
 //! [`Link`], the checksums, and an index with a keyed hash of each chunk of the state that the file adds. The sealed part repeats the
 //! link, which has the parent's checksum. So the newest backup determines every byte of its chain.
 //!
+//! The state is divided into chunks with FastCDC. The command line joins a chain into one stream,
+//! so nodes restore only full backups.
+//!
 //! Bounds: [`Known`] takes about 40 bytes for each chunk of a chain.
 
 use std::collections::HashMap;

@@ -4,6 +4,9 @@
 //! import. An entry that still matches the baseline follows the source, and any other stays. This module merges rights and settings;
 //! `transfer` adds the content.
 //!
+//! Fingerprints spare the other modules from reporting their changes. The command line recognises a
+//! source by its users and rooms.
+//!
 //! | Module | Contents |
 //! |---|---|
 //! | `baseline` | the fingerprints, and the three-way comparison |

@@ -3,6 +3,9 @@
 //! A node checks and normalises all that it proposes, as it does for stanzas. An import removes nothing, and can be repeated. It replaces
 //! what it has brought before, as long as its user has never bound a resource here; so a rehearsal can precede the move. For all other
 //! users, and for rooms, it only adds what is missing. The module `origins` also follows removals and changes of rights.
+//!
+//! The command line reads and sorts the files, so no node parses a foreign format. Records are
+//! idempotent, so an interrupted import needs no checkpoint.
 
 mod part;
 mod stored;

@@ -5,7 +5,8 @@
 //! [`Command::Raise`](super::Command::Raise) raises it for all members at the same place in the log. It is proposed only
 //! when every member supports the new level, and from then on no member can go back to an older build.
 //!
-//! Where an old level needs code of its own, that stands in a module `legacy`.
+//! Most rules check the level inline. The snapshots, digests, quotas and commands of releases 0.1
+//! and 0.2 are in `legacy`.
 //!
 //! docs/how-to/upgrade.md lists what each level brings.
 

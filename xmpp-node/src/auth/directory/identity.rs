@@ -2,6 +2,9 @@
 //!
 //! An account stores the *subject* of its owner: a word for the kind of id, a space, and the id. The subjects of a directory without ids
 //! are only that word.
+//!
+//! Where no ids can be compared, a name is trusted only if nothing indicates that its owner has
+//! left. Conflicts are not replicated: each node reports those that it has seen.
 
 use xmpp_core::modules::accounts::{Account, DisabledBy};
 use xmpp_core::modules::local_accounts::Mark;

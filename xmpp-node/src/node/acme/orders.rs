@@ -1,5 +1,8 @@
 //! The leader's work: it finds the names for which [`plan`] has a step, and starts a job for each.
 //!
+//! Each attempt and its back-off are stored before the CA is contacted, so an election does not use
+//! up the CA's rate limits.
+//!
 //! Bounds: [`JOBS`] names at once.
 
 mod job;

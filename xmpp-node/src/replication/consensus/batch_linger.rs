@@ -7,6 +7,9 @@
 //! Lingering gains nothing once all senders wait for answers. So it ends as soon as the batch is as large as all that was in
 //! flight when the last entry was applied. A single sender that awaits each answer does not wait, and several such senders
 //! come to share one entry.
+//!
+//! The wait is short because latency takes priority: 1.5 ms would save 20 % of the CPU time, but
+//! add 0.5 ms to the median latency.
 
 use std::ops::Add;
 use std::time::Duration;

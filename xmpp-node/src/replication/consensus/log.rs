@@ -6,6 +6,9 @@
 //! the async side. The queue holds the same memory as the log itself, and is bounded by the proposals in flight. If a
 //! write or a sync fails, the process ends, since nobody knows what is on the disk then.
 //!
+//! Syncing on the serving thread would save 10 % of the CPU time, but a slow disk would then block
+//! all connections.
+//!
 //! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
 //! takes them with the next other operation, or 120 ms after its last work. They too are answered only once they are synced.
 //! That is longer than the default period of heartbeats, each of which makes it write, so a member has no syncs but those.

@@ -1,4 +1,8 @@
 //! Puts messages into archives, and gives them their ids.
+//!
+//! An id consists of the timestamp and a keyed hash of the log position, so the timestamp locates
+//! the row with a single index. An imported message keeps its original id, which contains no
+//! timestamp.
 
 use super::{
     DAILY_BYTES, HOUR, RoomArchive, THIS, has_archive, of_room, of_user, preferences,

@@ -1,4 +1,7 @@
 //! The hash of a token, and the two links that contain the token: the `xmpp:` URI (XEP-0401), and the URL of the landing page.
+//!
+//! The sender's node replaces the token in a `<preauth/>` with its hash, so an unspent token stays
+//! out of the log. A link in the text of a message is logged like any other text.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::digest::{SHA256, digest};

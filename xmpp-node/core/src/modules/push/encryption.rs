@@ -3,6 +3,9 @@
 //! `apply` has no randomness, and counters and log positions repeat after a restore. The nonce is therefore a keyed hash of the
 //! plaintext, so different texts get different nonces whatever the state is. The time and the position in the hash only hide that two
 //! texts are equal.
+//!
+//! Notifications are encrypted in `apply`, so that a change of leader cannot lose or repeat one. A
+//! device's key is therefore stored unsealed.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

@@ -4,6 +4,9 @@
 //! Presence and probes wait while an eighth of the route's queue is used, so they neither overflow it nor delay messages for long.
 //!
 //! Nothing else may be sent to a server after its route has given up. So the server is pinged for [`RETRY_PERIOD`], to notice its return.
+//!
+//! A pass over all rosters would be simpler, but its work would be unbounded, and it could not name
+//! the full JIDs that the clients know.
 
 use serde::{Deserialize, Serialize};
 

@@ -4,6 +4,10 @@
 //! change only while no node is attached, and then the epoch rises, which also voids the pings that are under way. The exception is
 //! [`RouteStep::Turns`], by which the attached node itself asks for a new order of what it has not written.
 //!
+//! A claim is a compare-and-set on the epoch, so the leader needs no code for it, and a failed node
+//! loses a route like any other session. Nodes only report what happened to a link. `apply` decides
+//! on back-off and bounces, so these survive the node.
+//!
 //! A stanza that was written and not confirmed is written again on the next link. So that this ends, the failed links on which the
 //! first stanza was written are counted:
 //!

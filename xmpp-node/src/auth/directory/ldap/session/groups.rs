@@ -3,6 +3,9 @@
 //! In Active Directory, a user also belongs to its primary group, and to each group that contains one of its groups. The node follows these
 //! links itself, because the server's rule for that (`LDAP_MATCHING_RULE_IN_CHAIN`) is slow in large domains and omits primary groups.
 //!
+//! Active Directory is detected from the root DSE. That needs no setting, so release 0.3.0 can
+//! still read the stored settings.
+//!
 //! Bounds: [`ANCESTORS`] groups of one user are followed, and [`ENTRIES`] values of an attribute are read.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
