@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
 /// need a cluster without removed bridges.
-const DOCUMENTS: [&str; 50] = [
+const DOCUMENTS: &[&str] = &[
     "README.md",
     "docs/getting-started/demo.md",
     "docs/getting-started/one-node.md",
