@@ -1,4 +1,4 @@
-"""`xmpp chat` and `xmpp store` at a running node, as docs/getting-started/by-hand.md uses them, and the demo with chat."""
+"""`xmpp chat` and `xmpp store` at a running node, as docs/how-to/manual-setup.md uses them, and the demo with chat."""
 
 import json
 import subprocess

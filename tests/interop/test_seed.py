@@ -1,7 +1,7 @@
 """Three plain hosts made a resilient deployment by hand, command by command, and what goes wrong on the way.
 
 The commands, their order and the shape of what they print are those of the procedure that administrators of such deployments
-know; [docs/getting-started/by-hand.md](../../docs/getting-started/by-hand.md) tells it. Real programs on real ports: each host is a network namespace with an
+know; docs/how-to/manual-setup.md tells it. Real programs on real ports: each host is a network namespace with an
 interface `a`, or an address on loopback where the tests may make none.
 """
 
