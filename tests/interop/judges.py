@@ -84,7 +84,7 @@ JUDGES = {
     "nginx": (lambda: debian("nginx"), "C", "forwarding of client addresses, with and without TLS to the node"),
     "Chromium": (lambda: debian("chromium"), "C++", "the web pages (login, live status, forms and logs) at desktop and phone widths"),
     "axe-core": (lambda: "", "JavaScript", "accessibility of the web pages (WCAG 2.2 AA)"),
-    "raw streams": (lambda: "", "", "input that client libraries do not produce: malformed XML, invalid handshakes, floods and idle connections"),
+    "other tests": (lambda: "", "", "everything else, mostly with the suite's own clients: invalid input, floods, commands, failover, PostgreSQL and migration"),
 }
 
 HEAD = """# Third-party software
@@ -107,7 +107,7 @@ class Table:
     def pytest_collection_finish(self, session):
         for item in session.items:
             marker = item.get_closest_marker("judge")
-            name = marker.args[0] if marker else "raw streams"
+            name = marker.args[0] if marker else "other tests"
             assert name in JUDGES, f"{item.nodeid}: no such judge: {name}"
             item.user_properties.append(("judge", name))
 

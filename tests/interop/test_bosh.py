@@ -20,7 +20,7 @@ from test_embedded_store import MAM, StoreCluster, aside, say
 from test_embedded_store import PASSWORD as STORE_PASSWORD
 from web import LOOPBACK_ONLY, browser
 
-pytestmark = pytest.mark.judge("raw streams")
+pytestmark = pytest.mark.judge("other tests")
 BOTS = Path(__file__).parent / "bots"
 
 

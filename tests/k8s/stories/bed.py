@@ -21,8 +21,8 @@ SCRIPTS = Path(__file__).resolve().parents[1]
 ROOT = SCRIPTS.parents[1]
 #: Whether tests/k8s/up has made the cluster, not kind.
 OWN = os.environ.get("XMPP_K8S_BED") == "own"
-#: The text of all pages about the operator.
-MANUAL = "\n".join(page.read_text() for page in sorted(ROOT.glob("docs/*/operator*.md")))
+#: The text of the guides.
+MANUAL = "\n".join(page.read_text() for page in sorted([ROOT / "docs/getting-started/operator.md", *ROOT.glob("docs/how-to/*.md")]))
 #: Paths of the kinds that stories wait for. A process of kubectl for each look would keep a processor busy.
 POLLED = {
     "xmc": "/apis/xmppcluster.dev/v1alpha1/namespaces/{}/xmppclusters",

@@ -16,15 +16,10 @@ const RFCS: [(u16, &str); 4] = [
 fn the_generated_lists_of_xeps_are_up_to_date() -> Result<()> {
     let of_streams = stream::XEPS
         .iter()
-        .map(|(number, name)| (*number, *name, "streams".to_owned(), String::new()));
+        .map(|(number, name)| (*number, *name, "streams".to_owned()));
     let of_modules = modules::descriptions().flat_map(|module| {
         let row = move |(number, name): &(u16, &'static str)| {
-            (
-                *number,
-                *name,
-                format!("`{}`", module.name),
-                module.since.to_string(),
-            )
+            (*number, *name, format!("`{}`", module.name))
         };
         module.xeps.iter().map(row)
     });
@@ -33,13 +28,13 @@ fn the_generated_lists_of_xeps_are_up_to_date() -> Result<()> {
     let (mut rows, mut implements) = (Vec::new(), Vec::new());
     for (number, name) in RFCS {
         let url = format!("https://www.rfc-editor.org/info/rfc{number}");
-        rows.push(format!("| [RFC {number}]({url}) | {name} | | |\n"));
+        rows.push(format!("| [RFC {number}]({url}) | {name} | |\n"));
         implements.push(format!("    <implements rdf:resource='{url}'/>\n"));
     }
-    for (number, name, module, level) in xeps {
+    for (number, name, module) in xeps {
         let url = format!("https://xmpp.org/extensions/xep-{number:04}.html");
         rows.push(format!(
-            "| [XEP-{number:04}]({url}) | {name} | {module} | {level} |\n"
+            "| [XEP-{number:04}]({url}) | {name} | {module} |\n"
         ));
         implements.push(format!("    <implements><xmpp:SupportedXep><xmpp:xep rdf:resource='{url}'/></xmpp:SupportedXep></implements>\n"));
     }
@@ -65,13 +60,13 @@ const PAGE: &str = "# Supported XEPs
 
 <!-- Generated from the list of modules by `make fix`. -->
 
-The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list in machine-readable form (XEP-0453). A module
-offers its XEPs once the cluster has reached the listed [level](../how-to/upgrade.md#cluster-levels); a new cluster starts at the highest level.
-For differences from the standards, see [Clients](../how-to/clients.md#deliberate-differences-from-the-standards) and
-[Rooms](../how-to/rooms.md). Extensions that need no server support, such as receipts, chat states and Jingle, pass through unchanged.
+The server implements these standards. [xmpp-cluster.doap](../xmpp-cluster.doap) has the same list in machine-readable form (XEP-0453).
+For differences from the standards, see [Client behaviour](clients.md#deliberate-differences-from-the-standards) and
+[Room behaviour](rooms.md#unsupported-features). Extensions that need no server support, such as receipts, chat states and Jingle, pass
+through unchanged.
 
-| Standard | Name | Module | Level |
-|---|---|---|---|
+| Standard | Name | Module |
+|---|---|---|
 ";
 
 const DOAP: &str = "<?xml version='1.0' encoding='UTF-8'?>
