@@ -11,7 +11,8 @@ import pytest
 
 from clients import Client
 from harness import CEILING, TOLERANT, eventually
-from stream import Stream, stanza_error
+from raw_client.protocol import stanza_error
+from raw_client.stream import Stream
 from web import ask, log_in, of_node
 
 #: What must be 0 whatever happens.
@@ -159,5 +160,6 @@ async def test_every_metric_moves(cluster):
     while "xmpp_bridges_unconfirmed" not in seen.moved and time.monotonic() < deadline:
         await stream.fence(sender.jid, cluster.domain)
         seen.look()
+        await asyncio.sleep(0.2)
     seen.look()
     assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY == ALWAYS_ZERO

@@ -28,6 +28,7 @@ import pytest
 
 from harness import CEILING, Authority, Cluster, Harness, Stream, need, wait_until
 
+CLUSTER_SIZE = 1
 KEY, SECRET, BUCKET = "xmpp", "correct-horse", "backups"
 
 

@@ -2,13 +2,12 @@
 
 import json
 import re
-import time
 from contextlib import contextmanager
 
 import pytest
 from playwright.async_api import expect
 
-from harness import CEILING, eventually
+from harness import eventually, wait_until
 from test_sidecar import free_port, running
 from web import LOOKS, ask, browser, passwd
 
@@ -26,9 +25,8 @@ def bridge_page(cluster, directory, *flags):
     command += ["--ca", cluster.ca, "--dns", cluster.dns, *flags]
     log = directory / "callbridge.log"
     with running([str(part) for part in command], log) as process:
-        deadline = time.monotonic() + CEILING
-        while "web page" not in log.read_text():
-            assert process.poll() is None and time.monotonic() < deadline, log.read_text()
+        wait_until(lambda: process.poll() is not None or "web page" in log.read_text(), "the page is served")
+        assert process.poll() is None, log.read_text()
         yield f"https://127.0.0.1:{port}", state, log
 
 

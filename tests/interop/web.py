@@ -1,6 +1,6 @@
 """The web pages as a browser has them (Chromium, driven by Playwright), and as bare HTTPS requests see them.
 
-Knows nothing of XMPP. Screenshots are kept in `XMPP_SCREENSHOTS`, by default `target/screenshots`.
+Knows nothing of XMPP. If `XMPP_SCREENSHOTS` names a directory, the tests save screenshots there.
 """
 
 import http.client
@@ -79,8 +79,8 @@ def token(address, cookie):
 class Visit:
     """A page of a browser, and what went wrong in it."""
 
-    def __init__(self, page, base, shots):
-        self.page, self.base, self.shots, self.errors = page, base, shots, []
+    def __init__(self, page, base):
+        self.page, self.base, self.errors = page, base, []
         page.on("pageerror", lambda error: self.errors.append(str(error)))
         page.on("console", lambda said: self.errors.append(said.text) if "Content Security Policy" in said.text else None)
 
@@ -100,7 +100,8 @@ class Visit:
         await expect(self.page.locator("#live")).to_have_text("Live")
 
     async def shot(self, name):
-        await self.page.screenshot(path=self.shots / f"{name}.png", full_page=True)
+        if directory := os.environ.get("XMPP_SCREENSHOTS"):
+            await self.page.screenshot(path=Path(directory, f"{name}.png"), full_page=True)
 
     async def fits(self):
         """Nothing of the page is wider than its window."""
@@ -121,8 +122,6 @@ async def browser(cluster, *options):
     program = shutil.which("chromium")
     if program is None:
         pytest.skip("chromium is not installed")
-    shots = Path(os.environ.get("XMPP_SCREENSHOTS", Path(__file__).parents[2] / "target/screenshots"))
-    shots.mkdir(parents=True, exist_ok=True)
     visits = []
     async with async_playwright() as playwright:
         # In a container nobody may make the namespaces of its sandbox. Pages that a test makes up come from no address, so Chromium
@@ -137,7 +136,7 @@ async def browser(cluster, *options):
                 ignore_https_errors=True, viewport=size, color_scheme="dark" if dark else "light", java_script_enabled=scripts
             )
             context.set_default_timeout(3 * CEILING * 1000)
-            visits.append(Visit(await context.new_page(), base, shots))
+            visits.append(Visit(await context.new_page(), base))
             return visits[-1]
 
         try:

@@ -8,13 +8,10 @@ from pathlib import Path
 import pytest
 from xdist.workermanage import WorkerController
 
-#: These files take longest. They begin first, so that the others fill the gaps.
-FIRST = [
-    "federation_faults", "federation_chat", "federation", "federation_clients",
-    "web", "postgresql_recovery", "postgresql", "smack", "embedded_store", "web_admin", "doctor_hosts", "doctor", "hostile", "release_0_3",
-    "migration", "ldap", "web_callbridge", "seed", "starttls", "systemd", "omemo", "bosh", "upgrade", "jitsi_library", "rooms", "slidge",
-    "upload_bucket", "websocket", "upload", "daily_flows", "active_directory",
-]
+#: A worker computes for about a third of its time. More workers would only make tests miss their timeouts.
+WORKERS_PER_CORE = 3
+#: ports.py has room for so many.
+MOST_WORKERS = 12
 
 
 def count(config: pytest.Config) -> int:
@@ -22,12 +19,7 @@ def count(config: pytest.Config) -> int:
     if config.option.prosody or config.option.capture == "no":
         return 0
     # Slow tests measure latencies.
-    return 1 if config.option.markexpr == "slow" else min(2 * len(os.sched_getaffinity(0)), 8)
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    ranks = {f"test_{name}.py": rank for rank, name in enumerate(FIRST)}
-    items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
+    return 1 if config.option.markexpr == "slow" else min(WORKERS_PER_CORE * len(os.sched_getaffinity(0)), MOST_WORKERS)
 
 
 def pytest_testnodedown(node: WorkerController) -> None:

@@ -1,0 +1,89 @@
+"""A pytest plugin that measures the wall time and CPU time of each test, and starts the longest files first.
+
+The summary lists the longest files, and the JUnit report has the property `cpu` for each test. The order comes from `durations.txt`
+beside `pytest.ini`, which `--record-durations` updates for the files that ran.
+"""
+
+import os
+from collections import Counter
+from collections.abc import Generator
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+HEADER = "# Seconds of wall time and of CPU time. `pytest --record-durations` writes this file.\n"
+#: The number of files in the summary.
+SHOWN = 20
+
+
+def cpu_time(pid: int | str) -> float:
+    """The seconds that a process and its descendants, running or ended, have used. A daemon that has left the tree is not counted."""
+    seconds = 0.0
+    with suppress(OSError):
+        # The fields utime, stime, cutime and cstime of proc(5).
+        ticks = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[11:15]
+        seconds += sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with suppress(OSError):
+                seconds += sum(map(cpu_time, Path(f"/proc/{pid}/task/{thread}/children").read_text().split()))
+    return seconds
+
+
+def add_option(parser: pytest.Parser) -> None:
+    parser.addoption("--record-durations", action="store_true", help="update durations.txt, which orders the test files")
+
+
+class Durations:
+    """A test's times include its fixtures, so the first test of a file pays for those that the file shares."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self.config, self.path = config, config.rootpath / "durations.txt"
+        lines = self.path.read_text().splitlines()[1:] if self.path.exists() else []
+        self.recorded = {name: (float(wall), float(cpu)) for wall, cpu, name in map(str.split, lines)}
+        self.wall: Counter[str] = Counter()
+        self.cpu: Counter[str] = Counter()
+
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
+        # A file without a record may be long too.
+        items.sort(key=lambda item: -self.recorded.get(item.path.name, (float("inf"), 0))[0])
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_setup(self) -> Generator[None, None, None]:
+        self.cpu_before = cpu_time(os.getpid())
+        yield
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_teardown(self, item: pytest.Item) -> Generator[None, None, None]:
+        # The teardown may kill a process before its children, whose time is then lost.
+        running = cpu_time(os.getpid())
+        try:
+            yield
+        finally:
+            used = max(running, cpu_time(os.getpid()), self.cpu_before) - self.cpu_before
+            item.user_properties.append(("cpu", round(used, 2)))
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        name = Path(report.fspath).name
+        self.wall[name] += report.duration
+        if report.when == "teardown":
+            self.cpu[name] += dict(report.user_properties).get("cpu", 0)
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        if not self.wall:
+            return
+        terminalreporter.section("seconds of wall time and of CPU time")
+        for name, wall in self.wall.most_common(SHOWN):
+            terminalreporter.write_line(row(name, wall, self.cpu[name]))
+        terminalreporter.write_line(row(f"in all {len(self.wall)} files", self.wall.total(), self.cpu.total()))
+
+    def pytest_sessionfinish(self) -> None:
+        if hasattr(self.config, "workerinput") or not self.config.option.record_durations:
+            return
+        times = self.recorded | {name: (wall, self.cpu[name]) for name, wall in self.wall.items()}
+        rows = [row(name, *times[name]) + "\n" for name in sorted(times) if (self.path.parent / name).exists()]
+        self.path.write_text(HEADER + "".join(rows))
+
+
+def row(name: str, wall: float, cpu: float) -> str:
+    return f"{wall:6.0f} {cpu:6.0f}  {name}"
