@@ -5,7 +5,7 @@ A case says its clause, and whether it is a MUST of that clause or a SHOULD, or 
 
 import time
 
-from wire import ACCEPT, STREAMS, Unexpected, condition, show
+from wire import ACCEPT, CLOSED, STREAMS, Unexpected, condition, expect, show
 
 CASES = []
 #: Seconds that a server may wait for a component to come back.
@@ -19,11 +19,6 @@ def case(clause, level):
         return function
 
     return kept
-
-
-def expect(truth, otherwise):
-    if not truth:
-        raise Unexpected(otherwise)
 
 
 def body(number):
@@ -56,7 +51,7 @@ def a_correct_handshake_is_accepted(server):
 def a_wrong_handshake_ends_the_stream_with_not_authorized(server):
     peer = server.connect()
     peer.open(server.one.name)
-    peer.shake("not " + server.one.secret)
+    peer.send_handshake("not " + server.one.secret)
     peer.error("not-authorized")
     peer.ended()
 
@@ -65,7 +60,7 @@ def a_wrong_handshake_ends_the_stream_with_not_authorized(server):
 def a_secret_is_valid_only_for_its_own_component(server):
     peer = server.connect()
     peer.open(server.two.name)
-    peer.shake(server.one.secret)
+    peer.send_handshake(server.one.secret)
     peer.error("not-authorized")
 
 
@@ -73,7 +68,7 @@ def a_secret_is_valid_only_for_its_own_component(server):
 def an_unknown_name_gets_a_header_and_a_stream_error(server):
     peer = server.connect()
     peer.open(f"nobody.{server.domain}")
-    peer.shake("secret")
+    peer.send_handshake("secret")
     peer.error("host-unknown", "not-authorized")
 
 
@@ -105,7 +100,7 @@ def a_stanza_before_the_handshake_is_rejected_and_not_delivered(server):
 def the_server_answers_a_closing_tag_with_its_own(server):
     peer = server.bound(server.one)
     peer.send("</stream:stream>")
-    expect(peer.next()[0] == "close", "no closing tag")
+    expect(peer.event() is CLOSED, "no closing tag")
 
 
 @case("RFC 6120, 4.6.1", "MUST")
@@ -119,7 +114,7 @@ def whitespace_keepalives_are_accepted(server):
 def a_duplicate_connection_causes_a_conflict_on_one_stream(server):
     first, second = server.bound(server.one), server.connect()
     second.open(server.one.name)
-    second.shake(server.one.secret)
+    second.send_handshake(server.one.secret)
     ends = []
     for peer in (first, second):
         try:
@@ -203,7 +198,7 @@ def answers(server, peer):
 
 def ask(server, peer):
     """A question to the server by whoever this stream is."""
-    own = server.one.name if peer.root.get("from") == server.one.name else server.two.name
+    own = server.one.name if peer.parser.header.get("from") == server.one.name else server.two.name
     return f"<iq type='get' id='alive' from='{own}' to='{server.domain}'>{PING}</iq>"
 
 

@@ -9,8 +9,8 @@ from slixmpp import JID, ClientXMPP, Message
 
 from foreign import need
 from person import PATIENCE, new_name
+from raw_client.protocol import trusting
 from sites import CLIENTS, PASSWORD, Ours, Site
-from stream import trusting
 from test_omemo import LEGACY, Keys
 from waiting import eventually
 

@@ -5,7 +5,7 @@ import asyncio
 from slixmpp import ComponentXMPP
 
 from harness import CEILING, eventually
-from stream import SID, trusting
+from raw_client.protocol import SID, trusting
 
 
 class Component(ComponentXMPP):

@@ -15,15 +15,16 @@ import pytest
 sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[1])]
 
 import bounded  # noqa: E402
+import durations  # noqa: E402
 import ports  # noqa: E402
 import workers  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
 from domain_controller import samba  # noqa: E402, F401
 from harness import TOLERANT, Authority, Cluster, Harness  # noqa: E402
 from judges import Table  # noqa: E402
+from raw_client.stream import Stream  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
 from sites import recent_logs  # noqa: E402
-from stream import Stream  # noqa: E402
 
 #: Ceiling of one test, seconds.
 TEST_CEILING = 180
@@ -66,7 +67,8 @@ def shared_cluster(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("cluster")
     settings = ["[clients]\nanonymous = true", *getattr(request.module, "CLUSTER_SETTINGS", [TOLERANT])]
     internal = Authority(directory, "internal-ca")
-    with ports.block() as port, Cluster(directory, binaries(), port, settings=settings, internal=internal) as made:
+    size = getattr(request.module, "CLUSTER_SIZE", 3)
+    with ports.block() as port, Cluster(directory, binaries(), port, size=size, settings=settings, internal=internal) as made:
         yield made.form()
 
 
@@ -92,6 +94,7 @@ def rooms(cluster):
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--prosody", action="store_true", help="run the tests marked `reference` against Prosody, see reference.py")
+    durations.add_option(parser)
 
 
 def pytest_xdist_auto_num_workers(config):
@@ -104,6 +107,7 @@ def pytest_configure(config):
         config.option.reportchars += "P"  # they print measurements
     config.pluginmanager.register(Comparison() if config.option.prosody else Table(), "table")
     config.pluginmanager.register(Deadlines(timeout=300))
+    config.pluginmanager.register(durations.Durations(config))
     config.pluginmanager.register(workers)
     bounded.keep_cancellations()
 

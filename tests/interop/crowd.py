@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Self
 
 from harness import Cluster, Node
-from stream import trusting
+from raw_client.protocol import auth, binding, client_header, iq, trusting
 
 MUC = "http://jabber.org/protocol/muc"
 SM = "xmlns='urn:xmpp:sm:3'"
@@ -31,15 +31,15 @@ class Guest:
         options = {"ssl": context(self.ca), "server_hostname": self.domain, "local_addr": source}
         self.node = node.name
         self.reader, self.writer = await asyncio.open_connection(*node.client_direct, **options)
-        header = f"<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{self.domain}' version='1.0'>"
+        header = client_header(self.domain)
         await self._ask(header, "</stream:features>")
-        await self._ask("<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='ANONYMOUS'>=</auth>", "<success")
+        await self._ask(auth("ANONYMOUS", ""), "<success")
         await self._ask(header, "</stream:features>")
         if self.session:
             resumed = await self._ask(f"<resume {SM} previd='{self.session}' h='{self._handled()}'/>", "/>")
             self.writer.write("".join(self.sent[int(re.findall(r"<resumed .*\bh='(\d+)'", resumed)[0]) :]).encode())
         else:
-            await self._ask("<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>", "</iq>")
+            await self._ask(iq("set", "b", binding()), "</iq>")
             if self.managed:
                 (self.session,) = re.findall("<enabled .*id='([^']+)'", await self._ask(f"<enable {SM} resume='true'/>", "/>"))
         self.reading = asyncio.create_task(self._read())

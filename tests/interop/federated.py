@@ -13,9 +13,10 @@ from authority import Authority
 from conftest import binaries
 from foreign import backports
 from internet import Internet
-from person import Element, Person, connect, new_name, shown
+from person import Person, connect, new_name
+from raw_client.protocol import SASL, STREAMS, Element, encoded, shown, trusting
+from raw_client.stream import Stream
 from sites import DIRECT, Ejabberd, Ours, Peer, Prosody, Site, records
-from stream import SASL, STREAMS, Stream, encoded, trusting
 
 MUC, MAM = "http://jabber.org/protocol/muc", "urn:xmpp:mam:2"
 #: Debian's releases of the peers.

@@ -3,10 +3,14 @@
 | A test needs | It takes |
 |---|---|
 | three nodes that it shares with the other tests of its file | the fixture `cluster`; the file's `CLUSTER_SETTINGS` configure them |
+| one such node | the same, with `CLUSTER_SIZE = 1` in the file |
 | a node with a configuration of its own | `async with harness.node(...)`, by the fixture `harness` |
 | any other cluster, such as one whose hosts, disks and clocks it may break | `with Cluster.temporary(...)` |
 | a raw stream to a node | `Stream.component` or `Stream.user`; unauthenticated, `Stream.connect` or `Stream.dial` |
 | ports | the fixtures `free_ports` and `port_offset`; other files run at the same time |
+
+Take one node unless a test harms a node, or unless what it checks passes between nodes: a stanza, a session, or a change that a
+follower must learn of.
 
 A node that a test kills or stops stays down until `await cluster.whole()`, or until the test ends.
 """
@@ -21,7 +25,8 @@ from authority import Authority
 from cluster import TOLERANT, Cluster
 from foreign import need
 from node import DOMAIN, Bridge, Node
-from stream import SASL, Ended, Stream, client_header, encoded, trusting
+from raw_client.protocol import SASL, Ended, client_header, encoded, trusting
+from raw_client.stream import Stream
 from waiting import CEILING, LOOK, eventually, wait_until
 
 __all__ = [

@@ -12,8 +12,8 @@ from xml.sax.saxutils import escape
 from websockets.asyncio.client import connect
 from websockets.exceptions import WebSocketException
 
-from harness import CEILING, SASL, Cluster, Node, Server, Stream, encoded, eventually, trusting
-from stream import BIND, CLIENT, SM, STANZA_ERRORS, STREAMS, condition_of, final
+from harness import CEILING, Cluster, Node, Server, Stream, eventually, trusting
+from raw_client.protocol import BIND, CLIENT, SM, STREAMS, auth, condition, condition_of, final, response
 
 DOMAIN = "meet.test"
 AUTH, GUESTS, HIDDEN, MUC = (f"{label}.{DOMAIN}" for label in ("auth", "guest", "hidden", "muc"))
@@ -51,12 +51,6 @@ async def applied(server: Server) -> None:
         first, *others = server.nodes
         index = first.status()["applied"]
         await eventually(lambda: all(node.status()["applied"] >= index for node in others), "all nodes have the settings")
-
-
-def condition(stanza: ET.Element) -> str | None:
-    """The condition of a stanza's error, if it is one."""
-    error = stanza.find("{*}error")
-    return None if error is None else condition_of(error, STANZA_ERRORS)
 
 
 def codes(presence: ET.Element) -> set[str]:
@@ -109,10 +103,10 @@ class Party:
             raise Refused(answer)
         first = f"n={self.user},r=client"
         mechanism, text = ("SCRAM-SHA-256", f"n,,{first}") if self.user else ("ANONYMOUS", "")
-        answer = await self._exchange(f"<auth xmlns='{SASL}' mechanism='{mechanism}'>{encoded(text)}</auth>")
+        answer = await self._exchange(auth(mechanism, text))
         if answer.startswith("<challenge"):
             proof = final(self.password, first, ET.fromstring(answer).text, b"n,,")
-            answer = await self._exchange(f"<response xmlns='{SASL}'>{encoded(proof)}</response>")
+            answer = await self._exchange(response(proof))
         if not answer.startswith("<success"):
             raise Refused(answer)
         await self._exchange(opening, 2)

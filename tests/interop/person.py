@@ -1,16 +1,15 @@
 """A user's client on the closed `Internet`, for any of the servers of sites.py."""
 
 import asyncio
-import xml.etree.ElementTree as ET
 from itertools import count
 
 from hosts import Host
 from internet import Internet
+from raw_client.protocol import CLIENT, PING, SM, Element, iq, shown, trusting
+from raw_client.stream import Stream
 from sites import CLIENTS, PASSWORD, Site
-from stream import CLIENT, PING, SASL, SM, STANZA_ERRORS, Stream, condition_of, trusting
 from waiting import CEILING
 
-Element = ET.Element
 #: Seconds for a stanza to arrive. It may need several new links.
 PATIENCE = 3 * CEILING
 NUMBERS = count()
@@ -18,16 +17,6 @@ NUMBERS = count()
 
 def new_name() -> str:
     return f"user{next(NUMBERS)}"
-
-
-def shown(*stanzas: Element) -> str:
-    return "\n".join(ET.tostring(stanza, encoding="unicode") for stanza in stanzas)
-
-
-def condition(stanza: Element) -> str | None:
-    """The condition of a stanza error."""
-    error = stanza.find("{*}error")
-    return None if error is None else condition_of(error, STANZA_ERRORS)
 
 
 async def connect(internet: Internet, host: Host, port: int, **tls: object) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
@@ -60,10 +49,7 @@ class Person(Stream):
         self = cls(*await connect(site.internet, at or site.hosts[-1], CLIENTS, ssl=context, server_hostname=domain), obedient=True)
         self.site, self.domain, self.bare, self.inbox, self.ids, self.answers = site, domain, bare, [], count(), {}
         self.listen()
-        await self.begin()
-        success = await self.scram(name, PASSWORD)
-        assert success.tag == f"{{{SASL}}}success", shown(success)
-        await self.begin()
+        await self.prove(name, PASSWORD)
         await self.bind(resource)
         await self.enable()
         await self.get("<query xmlns='jabber:iq:roster'/>")
@@ -106,8 +92,8 @@ class Person(Stream):
 
     async def ask(self, kind: str, payload: str, to: str = "", within: float = PATIENCE) -> Element:
         """The answer, which may be an error."""
-        name, address = f"q{next(self.ids)}", f" to='{to}'" if to else ""
-        self.send(f"<iq type='{kind}' id='{name}'{address}>{payload}</iq>")
+        name = f"q{next(self.ids)}"
+        self.send(iq(kind, name, payload, to))
         return await self.expect(f".[@id='{name}']", "iq", within)
 
     async def get(self, payload: str, to: str = "", kind: str = "get") -> Element:

@@ -1,6 +1,7 @@
 """Ports on loopback that no other test uses, neither in this process nor in another one.
 
-All are below 32768, from where Linux gives ports to outgoing connections.
+All are below 32768, from where Linux gives ports to outgoing connections. None is a port of the Kubernetes of tests/k8s, which may run
+at the same time: 10257, 10259, 23790 and 23800.
 """
 
 import socket

@@ -10,7 +10,8 @@ import pytest
 import buckets
 from admin_api import call
 from harness import Cluster, Harness, Stream, eventually
-from meeting import admin, condition
+from meeting import admin
+from raw_client.protocol import condition
 from test_confirmations import at_terminal
 from uploads import PART, PASSWORD, Web, person
 from web import ask, log_in, token

@@ -13,7 +13,7 @@ import pytest
 
 import foreign
 from harness import CEILING, Authority, Cluster, Harness, Node, eventually
-from stream import trusting
+from raw_client.protocol import trusting
 from test_bots import BOTS, bot
 from test_rooms import PASSWORD, Occupant, end
 

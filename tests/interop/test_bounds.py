@@ -6,7 +6,8 @@ import pytest
 
 from clients import Client
 from harness import eventually
-from stream import Stream, stanza_error
+from raw_client.protocol import stanza_error
+from raw_client.stream import Stream
 
 #: Stanzas a second of the bounded bridge, and how many it sends: one second's worth goes at once, the rest at that rate.
 RATE, COUNT = 100, 400

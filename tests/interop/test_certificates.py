@@ -11,7 +11,7 @@ from slixmpp import ClientXMPP
 
 from harness import CEILING, Authority
 from meeting import admin
-from stream import header, trusting
+from raw_client.protocol import header, trusting
 
 PASSWORD = "correct horse"
 

@@ -12,7 +12,7 @@ from slixmpp.exceptions import PresenceError
 
 from harness import Cluster, Node, eventually
 from crowd import MUC, Guest, connected
-from stream import Stream
+from raw_client.stream import Stream
 from test_doctor import doctor
 from test_hostile import PATIENCE, Pair
 from test_rooms import PASSWORD, Occupant

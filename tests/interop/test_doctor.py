@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from diagnosis import Report, run
 from harness import CEILING, TOLERANT, Authority, Harness, eventually
-from stream import Stream
+from raw_client.stream import Stream
 from zone import records, serving
 
 #: Until a bridge counts as gone, or as silent, and some more.

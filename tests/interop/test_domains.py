@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from harness import SASL, Authority, Cluster, Node, Stream, client_header, trusting
-from stream import final
-from meeting import INFO, PASSWORD, Party, Refused, admin, applied, codes, condition, hang_up, item
+from raw_client.protocol import condition, final
+from meeting import INFO, PASSWORD, Party, Refused, admin, applied, codes, hang_up, item
 
 RED, BLUE = "red.test", "blue.test"
 

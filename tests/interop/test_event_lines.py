@@ -10,7 +10,8 @@ from datetime import datetime
 import pytest
 
 from harness import CEILING, eventually
-from stream import Ended, Stream
+from raw_client.protocol import Ended
+from raw_client.stream import Stream
 
 #: No other test comes from here.
 SOURCE = "127.0.91.1"

@@ -10,7 +10,8 @@ import pytest
 from conftest import binaries
 from federated import RELEASES, Remote, World, befriend, enter, new_room, subscription, world_of
 from harness import Stream, eventually
-from person import PATIENCE, Person, condition, connect, shown
+from person import PATIENCE, Person, connect
+from raw_client.protocol import condition, shown
 from sites import COMPONENTS, DIRECT, PASSWORD, S2S, Ours
 from test_push import PUBSUB, PUSH, form
 

@@ -11,7 +11,8 @@ from collections.abc import Iterator
 import pytest
 
 from federated import MUC, RELEASES, World, archived, befriend, bodies, enter, new_room, subscription, world_of
-from person import Person, condition, shown
+from person import Person
+from raw_client.protocol import condition, shown
 from sites import Ejabberd
 from test_push import PROPOSE, PUBSUB, form
 

@@ -9,7 +9,8 @@ import pytest
 
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
-from person import PATIENCE, Person, new_name, shown
+from person import PATIENCE, Person, new_name
+from raw_client.protocol import shown
 from sites import S2S, Ours, ThrottlingProsody
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from harness import CEILING, DOMAIN, SASL, TOLERANT, Authority, Cluster, Harness, Node, Stream, eventually, trusting
-from stream import SM, STANZA_ERRORS, STREAMS
+from raw_client.protocol import SM, STANZA_ERRORS, STREAMS
 
 REMOTE = "remote.test"
 ANN = f"ann@{DOMAIN}"

@@ -4,8 +4,10 @@ import asyncio
 import time
 
 from harness import SASL, eventually
-from stream import SM, Stream, final, header
+from raw_client.protocol import SM, final, header
+from raw_client.stream import Stream
 
+CLUSTER_SIZE = 1
 PASSWORD = "correct horse"
 #: An address that no other test uses; a node remembers it.
 SOURCE = "127.0.78.1"

@@ -12,7 +12,8 @@ import time
 from contextlib import asynccontextmanager
 
 from harness import CEILING, eventually
-from stream import Ended, Stream, body, header, stanza_error
+from raw_client.protocol import Ended, body, header, stanza_error
+from raw_client.stream import Stream
 
 #: The longest that a message of undisturbed components may take, seconds; generous, as these tests share their processors.
 PATIENCE = 3.0

@@ -17,7 +17,8 @@ from pathlib import Path
 import pytest
 
 from harness import LOOK, Cluster, Node
-from meeting import MUC, ROOMS, Party, admin, codes, condition, hang_up, installation, moderator
+from meeting import MUC, ROOMS, Party, admin, codes, hang_up, installation, moderator
+from raw_client.protocol import condition
 
 SIZE = int(os.environ.get("XMPP_CONFERENCE_SIZE", "500"))
 BREAKOUT_ROOMS = 20

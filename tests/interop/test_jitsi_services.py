@@ -7,9 +7,10 @@ import pytest
 
 from harness import Cluster, Harness, eventually
 from meeting import (
-    AUTH, DOMAIN, GUESTS, HIDDEN, INFO, JITSI, MUC, PASSWORD, Focus, Party, Refused, admin, applied, codes, condition, hang_up,
+    AUTH, DOMAIN, GUESTS, HIDDEN, INFO, JITSI, MUC, PASSWORD, Focus, Party, Refused, admin, applied, codes, hang_up,
     installation, item, moderator, notice_in, permissions, set_jitsi,
 )
+from raw_client.protocol import condition
 
 ROOM = f"call@{MUC}"
 BREWERY = f"jvbbrewery@internal-muc.{DOMAIN}"

@@ -16,9 +16,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
 from harness import LOOK, Cluster
-from meeting import (
-    DOMAIN, GUESTS, JITSI, MUC, Party, Refused, admin, applied, condition, hang_up, installation, item, permissions,
-)
+from meeting import DOMAIN, GUESTS, JITSI, MUC, Party, Refused, admin, applied, hang_up, installation, item, permissions
+from raw_client.protocol import condition
 from test_jitsi_services import share
 
 SECRET = "a secret that only the issuer and the cluster have"

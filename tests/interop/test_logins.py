@@ -12,7 +12,7 @@ from clients import Client
 from directories import SECRET, Hook, Issuer, attempt, online, opened, outcome, password, roster
 from harness import SASL, Authority, Cluster, Harness, Stream, encoded, eventually
 from issuers import bearer
-from stream import final
+from raw_client.protocol import final
 from meeting import admin, applied
 from polling import Session
 

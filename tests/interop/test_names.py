@@ -3,7 +3,8 @@
 import asyncio
 
 from harness import eventually
-from stream import ACCEPT, CLOSED, LOST, Stream, body, stanza_id
+from raw_client.protocol import ACCEPT, CLOSED, LOST, body, stanza_id
+from raw_client.stream import Stream
 
 
 async def newcomer(cluster, node, bridge):

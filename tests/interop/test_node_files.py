@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from harness import CEILING, DOMAIN, Authority, Harness, Node, eventually
-from stream import trusting
+from raw_client.protocol import trusting
 
 
 @pytest.mark.parametrize("umask", [0o000, 0o022], ids=oct)

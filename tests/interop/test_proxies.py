@@ -12,7 +12,7 @@ import pytest
 
 import foreign
 from harness import CEILING, Cluster, eventually
-from stream import trusting
+from raw_client.protocol import trusting
 from test_websocket import logged_in, reads_on, strophe, url  # noqa: F401
 
 pytestmark = [pytest.mark.slow, pytest.mark.harms]

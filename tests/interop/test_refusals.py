@@ -4,7 +4,8 @@ import itertools
 
 import pytest
 from harness import eventually
-from stream import ACCEPT, Ended, Stream
+from raw_client.protocol import ACCEPT, Ended
+from raw_client.stream import Stream
 
 #: Addresses that no other test uses; a node remembers them.
 ADDRESSES = (f"127.0.78.{number}" for number in itertools.count(1))

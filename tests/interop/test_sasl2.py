@@ -15,7 +15,7 @@ import foreign
 import web
 from harness import SASL, Cluster, Ended, Harness, Node, Stream, client_header, encoded, eventually
 from polling import Session
-from stream import SM, condition_of, final
+from raw_client.protocol import SM, condition_of, final
 from test_bots import BOTS, bot
 
 PASSWORD = "correct horse"

@@ -10,7 +10,8 @@ import pytest
 
 from harness import eventually
 from components import Component
-from stream import Ended, Stream
+from raw_client.protocol import Ended
+from raw_client.stream import Stream
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("slixmpp")]
 

@@ -7,7 +7,8 @@ import urllib.request
 import pytest
 
 from harness import CEILING, eventually
-from stream import CLOSED, Stream, body, condition_of
+from raw_client.protocol import CLOSED, body, condition_of
+from raw_client.stream import Stream
 
 pytestmark = pytest.mark.harms
 

@@ -15,7 +15,8 @@ from slixmpp.exceptions import IqError, IqTimeout
 
 from components import Component
 from harness import CEILING, eventually
-from stream import Stream, stanza_error
+from raw_client.protocol import stanza_error
+from raw_client.stream import Stream
 
 pytestmark = [
     pytest.mark.judge("biboumi"),

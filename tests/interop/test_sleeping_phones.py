@@ -4,7 +4,7 @@ import xml.etree.ElementTree as ET
 
 from harness import Cluster, Harness, Stream, eventually
 from meeting import admin
-from stream import SM
+from raw_client.protocol import SM
 from test_abuse import until_answer
 from test_push import PUSH, AppServer, ask, say
 from uploads import PASSWORD, person

@@ -2,7 +2,8 @@
 
 import pytest
 
-from stream import ACCEPT, Stream, stanza_error
+from raw_client.protocol import ACCEPT, stanza_error
+from raw_client.stream import Stream
 
 QUERY = "<query xmlns='urn:something'/>"
 

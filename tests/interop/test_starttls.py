@@ -9,8 +9,9 @@ import pytest
 
 from clients import Client
 from harness import CEILING, eventually
-from stream import trusting
+from raw_client.protocol import trusting
 
+CLUSTER_SIZE = 1
 HEADER = "<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='{}' version='1.0'>"
 STARTTLS = "<starttls xmlns='urn:ietf:params:xml:ns:xmpp-tls'/>"
 #: What must not be found.

@@ -10,7 +10,8 @@ import socket
 import pytest
 
 from harness import CEILING, eventually
-from stream import ACCEPT, PING, STREAMS, Stream, header, trusting
+from raw_client.protocol import ACCEPT, PING, STREAMS, header, trusting
+from raw_client.stream import Stream
 
 NAME = "it.example.test"
 

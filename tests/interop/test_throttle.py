@@ -7,7 +7,8 @@ import asyncio
 import itertools
 
 from harness import TOLERANT, eventually
-from stream import Ended, Stream
+from raw_client.protocol import Ended
+from raw_client.stream import Stream
 
 #: `limits.failed_handshakes`, `limits.failed_handshakes_per_bridge` by default.
 FAILURES, PER_BRIDGE = 5, 20

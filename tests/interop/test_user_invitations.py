@@ -10,7 +10,7 @@ from playwright.async_api import expect
 from admin_api import call
 from clients import Client
 from harness import CEILING, Cluster, Harness, Node, Stream, eventually
-from stream import STANZA_ERRORS, condition_of
+from raw_client.protocol import STANZA_ERRORS, condition_of
 from test_web_admin import follow, send
 from uploads import PASSWORD, Web
 from web import LOOPBACK_ONLY, PHONE, browser, of_node

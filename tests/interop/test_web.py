@@ -10,7 +10,8 @@ import pytest
 from playwright.async_api import expect
 
 from harness import CEILING, eventually
-from stream import Ended, Stream
+from raw_client.protocol import Ended
+from raw_client.stream import Stream
 from web import LOOKS, NAME, PASSWORD, ask, browser, log_in, of_node, token
 
 ROWS = ("Uptime", "Build version", "XMPP connection", "Authentication service", "Stanzas")

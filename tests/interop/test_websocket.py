@@ -11,7 +11,7 @@ from websockets.frames import Frame, Opcode
 
 import foreign
 from harness import CEILING, Cluster, Node, eventually
-from stream import trusting
+from raw_client.protocol import trusting
 from test_anonymous import TEXTS
 from test_bots import BOTS, bot
 from test_hostile import HANDSHAKE, LATE, SLACK, undisturbed

@@ -2,7 +2,7 @@
 
 import xml.etree.ElementTree as ET
 
-from wire import Unexpected
+from wire import Refused, Silence
 
 from .client import PASSWORD, PATIENCE, QUIET, Client, Element, Site, case, expect, form, refused
 
@@ -18,15 +18,14 @@ class AppServer:
     def notification(self, patience: float = PATIENCE) -> Element:
         while True:
             request = self.stream.element(patience)
-            self.stream.send(f"<iq type='result' id='{request.get('id')}' from='{request.get('to')}' to='{request.get('from')}'/>")
+            self.stream.answer(request)
             if request.find(f".//{{*}}publish[@node='{self.node}']") is not None:
                 return request
 
     def is_notified(self) -> bool:
         try:
             self.notification(QUIET)
-        except Unexpected as nothing:
-            expect(str(nothing) == "silence", nothing)
+        except Silence:
             return False
         return True
 
@@ -48,8 +47,8 @@ def change(client: Client, password: str, user: str = "") -> Element:
 def works(site: Site, user: str, password: str) -> bool:
     try:
         Client(site, user, password)
-    except Unexpected as fault:
-        expect(str(fault) == "the password is refused", fault)
+    except Refused as fault:
+        expect(fault.step == "the password", fault)
         return False
     return True
 

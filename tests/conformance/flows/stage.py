@@ -2,18 +2,17 @@
 
 import select
 import socket
-import xml.etree.ElementTree as ET
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 
 from chat.client import INFO, PASSWORD, PATIENCE, Client, Element, Site, expect
-from wire import STREAMS, Peer, Unexpected
+from wire import SM, Mark, Peer, Unexpected, binding, iq
 
 from .transcript import Normaliser, Transcript
 
-SM = "urn:xmpp:sm:3"
 STANZAS = {f"{{jabber:client}}{name}" for name in ("iq", "message", "presence")}
+LANGUAGE = " xml:lang='en'"
 FLOWS = []
 
 
@@ -35,21 +34,16 @@ class Device(Client):
         stage.devices.append(self)
 
     def connect(self) -> None:
-        Peer.__init__(self, self.site.clients)
-        self.features_of_stream()
-        self.authenticate(self.bare.partition("@")[0], PASSWORD)
-        self.parser, self.depth, self.connected = ET.XMLPullParser(("start", "end")), 0, True
-        self.features_of_stream()
-
-    def features_of_stream(self) -> None:
-        self.send(f"<stream:stream xmlns='jabber:client' xmlns:stream='{STREAMS}' to='{self.site.domain}' version='1.0' xml:lang='en'>")
-        self.next()
-        self.element()
+        Peer.__init__(self, self.site.clients, PATIENCE)
+        self.begin(LANGUAGE)
+        self.scram(self.bare.partition("@")[0], PASSWORD)
+        self.connected = True
+        self.begin(LANGUAGE)
 
     def bind(self) -> None:
         self.handled = None
         self.connect()
-        self.request("bind", "set", f"<bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{self.jid.split('/')[1]}</resource></bind>")
+        self.request("bind", "set", binding(self.jid.partition("/")[2]))
         self.send(f"<enable xmlns='{SM}' resume='true'/>")
         self.session, self.handled = self.take(".[@resume]").get("id"), 0
 
@@ -78,9 +72,9 @@ class Device(Client):
         self.fence()
         self.send(f"<a xmlns='{SM}' h='{self.handled}'/>")
 
-    def element(self, patience: float = PATIENCE) -> Element:
-        kind, element = self.next(patience)
-        expect(kind == "element", f"the stream of {self.jid} has ended")
+    def element(self, patience: float | None = None) -> Element:
+        element = self.event(patience)
+        expect(not isinstance(element, Mark), f"the stream of {self.jid} has ended")
         if element.tag in STANZAS and self.handled is not None:
             self.handled += 1
         if element.tag == f"{{{SM}}}r":
@@ -101,7 +95,7 @@ class Device(Client):
     def request(self, name: str, kind: str, payload: str, to: str = "") -> Element:
         """Sends an IQ with the ID `name`, and returns the response, which may be an error."""
         self.stage.normaliser.chosen.add(name)
-        self.send(f"<iq type='{kind}' id='{name}'" + (f" to='{to}'" if to else "") + f">{payload}</iq>")
+        self.send(iq(kind, name, payload, to))
         while (response := self.take(f".[@id='{name}']")).get("type") in ("get", "set"):
             pass
         return response

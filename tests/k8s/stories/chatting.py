@@ -1,14 +1,16 @@
-"""The user juliet at one member of a cluster with chat, PLAIN and the bridge cb1: her requests and her files."""
+"""Clients of the members, and the user juliet in a cluster with chat, PLAIN and the bridge cb1: her requests and her files."""
 
 import http.client
 import socket
 import ssl
 import urllib.parse
 import xml.etree.ElementTree as ET
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
+from pathlib import Path
 
-from client import Client
+from raw_client.blocking import Connection
+
 from clusters import Cluster
 
 DOMAIN = "example.test"
@@ -17,23 +19,51 @@ DIRECT = 5221
 JULIET = "correct horse battery"
 #: Timeout of a step of a transfer, seconds.
 TRANSFER = 60
+#: Timeout of a step of a client, seconds.
+STEP = 20
+
+
+def connect(port: int, domain: str, trusted: str | None, certificate: Sequence[Path] = ()) -> Connection:
+    """A client that is ready to log in, at a port of loopback that leads to a member.
+
+    `trusted` has CAs in PEM; without them, the client uses STARTTLS and verifies nothing, as Jitsi's programs do.
+    `certificate` has the files of a client certificate and its key.
+    """
+    context = ssl.create_default_context(cadata=trusted)
+    if certificate:
+        context.load_cert_chain(*certificate)
+
+    client = Connection(socket.create_connection(("127.0.0.1", port), STEP), domain, STEP)
+    if trusted is None:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        client.start_tls(context)
+    else:
+        client.secure(context)
+    client.begin()
+    return client
 
 
 @contextmanager
-def juliet_at(cluster: Cluster, pod: str) -> Iterator[Client]:
+def juliet_at(cluster: Cluster, pod: str) -> Iterator[Connection]:
     with cluster.bed.port(cluster.namespace, f"pod/{pod}", DIRECT) as port:
-        with closing(Client(port, DOMAIN, cluster.binding("cb1")["ca.crt"])) as client:
+        with closing(connect(port, DOMAIN, cluster.binding("cb1")["ca.crt"])) as client:
             client.authenticate("PLAIN", f"\0juliet\0{JULIET}")
             client.bind()
             yield client
 
 
-def ask(client: Client, attributes: str, payload: str) -> ET.Element:
-    """All that arrives until the result of a request, below one element."""
+def exchange(client: Connection, attributes: str, payload: str) -> ET.Element:
+    """All that arrives until the answer to a request, below one element."""
     client.send(f"<iq id='asked' {attributes}>{payload}</iq>")
     arrived = ET.Element("arrived")
     while arrived.find("*[@id='asked']") is None:
-        arrived.append(client.next())
+        arrived.append(client.element())
+    return arrived
+
+
+def ask(client: Connection, attributes: str, payload: str) -> ET.Element:
+    """Like `exchange`, for a request that must succeed."""
+    arrived = exchange(client, attributes, payload)
     assert arrived[-1].get("type") == "result", ET.tostring(arrived)
     return arrived
 

@@ -3,6 +3,7 @@
 import base64
 import json
 import re
+import time
 
 import api
 
@@ -122,8 +123,21 @@ class Cluster:
         assert any(one["status"]["plan"]["step"] == step for one in versions), f"the step {step}: not within {CHANGE} s"
 
     def becomes_published(self) -> None:
-        """Waits for the SRV records. If the operator has looked too early, it looks again only after about a minute."""
-        eventually(lambda: self.condition("DnsPublished")["status"] == "True", "DNS has the members", within=CHANGE)
+        """Waits for the SRV records."""
+
+        def is_published() -> bool:
+            if self.condition("DnsPublished")["status"] == "True":
+                return True
+            # An operator that has looked too early would look again only after a minute.
+            self.wake_operator()
+            time.sleep(1)
+            return False
+
+        eventually(is_published, "DNS has the members", within=CHANGE)
+
+    def wake_operator(self) -> None:
+        """Causes a reconciliation without a change of the spec."""
+        self.bed.kubectl("annotate", "xmc", self.name, f"look={time.time_ns()}", "--overwrite", "--namespace", self.namespace)
 
     def delete_pod(self, *names):
         self.bed.kubectl("delete", "pod", *names, "--namespace", self.namespace, "--wait=false")

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 from clusters import Cluster
-from component import Component, StreamError
+from component import Component
+from raw_client.protocol import Ended
 from outside import MACHINE, OUTSIDER, PROGRAMS, Zone, callbridge
 from traffic import traffic
 
@@ -51,7 +52,7 @@ def secret_is_gone(bed, cluster, name):
 
 def ended_with(component):
     """The condition by which the stream ended, once it did."""
-    return isinstance(component.ended, StreamError) and str(component.ended)
+    return isinstance(component.ended, Ended) and component.ended.condition
 
 
 def test_a_machine_outside_registers_by_the_lines_for_its_zone(bed, cluster, tmp_path):
@@ -108,7 +109,7 @@ def test_a_bridge_comes_and_goes_with_the_spec_and_others_talk_on(bed, cluster, 
             eventually(lambda: ended_with(component), "its stream ends", within=CHANGE)
             assert ended_with(component) == "host-gone"
         eventually(lambda: secret_is_gone(bed, cluster, "xmpp-bridge-cb3"), "its Secret is gone", within=CHANGE)
-        with pytest.raises(StreamError, match="not-authorized"), registered(cluster, "cb3", binding["secret"]):
+        with pytest.raises(Ended, match="not-authorized"), registered(cluster, "cb3", binding["secret"]):
             pass
         cluster.becomes_whole(3)
         assert set(cluster.bridges()) == {"cb1", "cb2"}
@@ -160,7 +161,7 @@ def test_restless_bridges_cost_one_write_of_the_status_in_ten_seconds(bed, clust
     while time.monotonic() < began + RESTLESS:
         for name, secret in secrets.items():
             with registered(cluster, name, secret):
-                pass
+                time.sleep(0.1)  # bounds the load
     entries, _ = bed.requests(operator.account, since=start)
     writes = [entry for entry in entries if entry["objectRef"].get("subresource") == "status"]
     assert 1 <= len(writes) <= 1 + RESTLESS / CALM, [write["requestReceivedTimestamp"] for write in writes]

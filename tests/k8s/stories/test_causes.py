@@ -5,7 +5,8 @@ from collections.abc import Callable
 
 import pytest
 from clusters import Cluster
-from component import Component, StreamError
+from component import Component
+from raw_client.protocol import Ended
 from pki import Authority
 
 from bed import eventually
@@ -131,7 +132,7 @@ def test_a_bridge_with_a_wrong_secret_a_stranger_and_records_that_are_missing(ma
     host, _, port = next(iter(cluster.members().values()))["address"].rpartition(":")
     trusted = cluster.binding("cb1")["ca.crt"]
     for name in ("cb1", "stranger"):
-        with pytest.raises(StreamError, match="not-authorized"):
+        with pytest.raises(Ended, match="not-authorized"):
             Component((host, int(port)), f"{name}.{DOMAIN}", "not the secret", trusted)
     names_the_cause(
         cluster, "BridgesReady", "False", "BridgeWrongSecret", "cb1", "wrong secret", "outside-bridge-cb1", "key secret"

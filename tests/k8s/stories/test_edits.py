@@ -1,14 +1,14 @@
 """Wrong edits of the manifest are applied and reverted, and nothing is missing; a restore undoes no edit."""
 
 import json
-import xml.etree.ElementTree as ET
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
 import pytest
-from chatting import DIRECT, DOMAIN
-from client import Client, Refused
+from chatting import DIRECT, DOMAIN, connect, exchange
 from clusters import CHANGE, Cluster
+from raw_client.blocking import Connection
+from raw_client.protocol import Refused
 
 from bed import Bed, eventually
 
@@ -40,31 +40,22 @@ def put_secret(cluster: Cluster, name: str, **keys: str) -> None:
 
 
 @contextmanager
-def session(cluster: Cluster, name: str = "ann", password: str = PASSWORD) -> Iterator[Client]:
+def session(cluster: Cluster, name: str = "ann", password: str = PASSWORD) -> Iterator[Connection]:
     trusted = cluster.bed.read("configmap", "xmpp-trust", namespace=cluster.namespace)["data"]["ca.crt"]
-    with cluster.bed.port(cluster.namespace, "pod/xmpp-0", DIRECT) as port, closing(Client(port, DOMAIN, trusted)) as client:
+    with cluster.bed.port(cluster.namespace, "pod/xmpp-0", DIRECT) as port, closing(connect(port, DOMAIN, trusted)) as client:
         client.authenticate("PLAIN", f"\0{name}\0{password}")
         client.bind()
         yield client
-
-
-def ask(client: Client, attributes: str, payload: str) -> ET.Element:
-    """All that arrives until the answer to a request, below one element."""
-    client.send(f"<iq id='asked' {attributes}>{payload}</iq>")
-    arrived = ET.Element("arrived")
-    while arrived.find("*[@id='asked']") is None:
-        arrived.append(client.next())
-    return arrived
 
 
 def readable(cluster: Cluster) -> dict[str, list[str]]:
     """The roster and the archives that ann can read; nothing if she cannot log in."""
     try:
         with session(cluster) as ann:
-            roster = ask(ann, "type='get'", "<query xmlns='jabber:iq:roster'/>")
+            roster = exchange(ann, "type='get'", "<query xmlns='jabber:iq:roster'/>")
             found = {"roster": [item.get("jid") for item in roster.iterfind(".//{*}item")]}
             for owner in (f"ann@{DOMAIN}", *ROOMS):
-                archive = ask(ann, f"type='set' to='{owner}'", "<query xmlns='urn:xmpp:mam:2'/>")
+                archive = exchange(ann, f"type='set' to='{owner}'", "<query xmlns='urn:xmpp:mam:2'/>")
                 found[owner] = [body.text for body in archive.iterfind(".//{*}body")]
             return found
     except Refused:
@@ -91,9 +82,9 @@ def cluster(bed: Bed, served: str) -> Cluster:
             ann.send(f"<presence to='{room}/ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
             fields = "".join(f"<field var='muc#roomconfig_{it}'><value>1</value></field>" for it in ("persistentroom", "membersonly"))
             form = f"<query xmlns='http://jabber.org/protocol/muc#owner'><x xmlns='jabber:x:data' type='submit'>{fields}</x></query>"
-            assert ask(ann, f"type='set' to='{room}'", form)[-1].get("type") == "result"
+            assert exchange(ann, f"type='set' to='{room}'", form)[-1].get("type") == "result"
             ann.send(f"<message type='groupchat' to='{room}'><body>minutes of {room}</body></message>")
-        ask(ann, "type='get'", "<ping xmlns='urn:xmpp:ping'/>")
+        exchange(ann, "type='get'", "<ping xmlns='urn:xmpp:ping'/>")
     assert readable(cluster) == EVERYTHING
     return cluster
 

@@ -5,27 +5,27 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
 from bed import Bed, eventually
-from client import Client
+from chatting import connect
+from raw_client.blocking import Connection
 from clusters import CHANGE, Cluster
 
 PASSWORD = "correct horse battery"
 
 
 @contextmanager
-def juliet_of(cluster: Cluster) -> Iterator[Client]:
+def juliet_of(cluster: Cluster) -> Iterator[Connection]:
     trusted = cluster.bed.read("configmap", f"{cluster.name}-trust", namespace=cluster.namespace)["data"]["ca.crt"]
     with cluster.bed.port(cluster.namespace, f"pod/{cluster.name}-0", 5221) as port:
-        with closing(Client(port, f"{cluster.name}.test", trusted)) as client:
+        with closing(connect(port, f"{cluster.name}.test", trusted)) as client:
             client.scram("juliet", PASSWORD)
-            client.jid = client.bind()
+            client.bind()
             yield client
 
 
-def next_message(client: Client) -> ET.Element:
-    """Answers the pings by which a member confirms deliveries."""
-    while not (arrived := client.next()).tag.endswith("}message"):
+def next_message(client: Connection) -> ET.Element:
+    while not (arrived := client.element()).tag.endswith("}message"):
         if arrived.get("type") == "get":
-            client.send(f"<iq type='result' id='{arrived.get('id')}' to='{arrived.get('from', client.domain)}'/>")
+            client.answer(arrived)
     return arrived
 
 

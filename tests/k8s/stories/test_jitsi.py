@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 from chart import Operator
-from client import Client
+from chatting import connect
+from raw_client.blocking import Connection
 from clusters import Cluster
 
 from bed import Bed, eventually
@@ -63,9 +64,9 @@ def becomes(cluster: Cluster, kind: str, reason: str, *words: str) -> None:
     eventually(so, f"{kind} has the reason {reason}", within=CHANGE)
 
 
-def enter(port: int, domain: str, *account: str) -> Client:
+def enter(port: int, domain: str, *account: str) -> Connection:
     """A client with a session: that of a user, or an anonymous one."""
-    client = Client(port, domain, None)
+    client = connect(port, domain, None)
     if account:
         client.scram(*account)
     else:
@@ -94,7 +95,7 @@ def test_programs_and_guests_come_through_the_proxy(bed: Bed, cluster: Cluster, 
             assert answer.status == 200
     with closing(enter(port, f"auth.{DOMAIN}", "focus", JICOFO)):
         # Saves the wait until the operator asks the members again.
-        bed.kubectl("annotate", "xmc", cluster.name, "look=now", "--namespace", cluster.namespace)
+        cluster.wake_operator()
         becomes(cluster, "JitsiConnected", "NoVideobridge")
         assert cluster.status()["jitsi"]["jicofo"]
 

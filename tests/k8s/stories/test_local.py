@@ -12,7 +12,7 @@ from http.client import HTTPSConnection
 from pathlib import Path
 
 import pytest
-from client import Client
+from chatting import connect
 from clusters import CHANGE, Cluster
 
 from bed import ROOT, Bed, eventually, run
@@ -46,7 +46,7 @@ def test_a_message_arrives_and_the_printed_command_sends_another(bed: Bed, names
 
 def test_a_client_logs_in_as_printed(bed: Bed, namespace: str, printed: str) -> None:
     user, domain, password, number = re.search(r"client +(\w+)@(\S+), password (\S+)\s.* (\d+) \(STARTTLS", printed).groups()
-    with bed.port(namespace, "pod/xmpp-0", number) as port, closing(Client(port, domain, None)) as client:
+    with bed.port(namespace, "pod/xmpp-0", number) as port, closing(connect(port, domain, None)) as client:
         client.scram(user, password)
         assert client.bind().startswith(f"{user}@{domain}/")
 

@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
 import pytest
-from client import Client
+from chatting import connect
+from raw_client.blocking import Connection
 from clusters import CHANGE, Cluster
 from outside import PROGRAMS
 
@@ -26,8 +27,8 @@ def cluster(bed: Bed, served: str) -> Cluster:
 
 
 @contextmanager
-def logged_in(cluster: Cluster, user: str) -> Iterator[Client]:
-    with cluster.bed.port(cluster.namespace, cluster.status()["leader"], 5222) as port, closing(Client(port, DOMAIN, None)) as client:
+def logged_in(cluster: Cluster, user: str) -> Iterator[Connection]:
+    with cluster.bed.port(cluster.namespace, cluster.status()["leader"], 5222) as port, closing(connect(port, DOMAIN, None)) as client:
         client.scram(user, PASSWORD)
         client.bind()
         yield client
@@ -59,5 +60,5 @@ def test_the_documented_command_lets_all_pods_continue(bed: Bed, cluster: Cluste
     eventually(lambda: len({cluster.xmpp("status", pod=pod)["digest"] for pod in pods}) == 1, "the states are equal", within=CHANGE)
     with logged_in(cluster, bob) as client:
         client.send("<presence/>")
-        bodies = (stanza.findtext("{*}body") for stanza in iter(client.next, None) if stanza.tag.endswith("}message"))
+        bodies = (stanza.findtext("{*}body") for stanza in iter(client.element, None) if stanza.tag.endswith("}message"))
         assert [next(bodies), next(bodies)] == ["before", "after"]

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,8 +12,9 @@ from clusters import Cluster
 from component import Component
 from traffic import traffic
 
-from bed import Bed, eventually
+from bed import ROOT, Bed, eventually
 
+CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 #: All members replaced, one after the other, seconds.
 ROLL = 180
 #: Messages a second.
@@ -58,7 +60,7 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 
         command = re.search("`(.+)`", cluster.condition("UpdateAvailable")["message"])[1]
         bed.kubectl(*shlex.split(command)[1:])
-        eventually(lambda: versions(cluster) == {"0.5.0"} and cluster.whole(3), "all are updated", within=ROLL)
+        eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=ROLL)
         assert cluster.condition("UpdateAvailable")["status"] == "False"
         eventually(lambda: cluster.status()["level"] == 0, "members can still go back", within=30)
 
@@ -72,7 +74,7 @@ def test_members_go_forward_back_and_forward_under_1000_messages_a_second(operat
     identities = cluster.identities()
     operator.install()
     with traffic(*ends, 1000) as flow:
-        for tag, version in (("dev", "0.5.0"), ("released", "0.1.0"), ("dev", "0.5.0")):
+        for tag, version in (("dev", CURRENT), ("released", "0.1.0"), ("dev", CURRENT)):
             cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
             eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)
     print(f"{flow.sent} messages, longest gap {flow.longest_gap():.2f} s")

@@ -8,8 +8,8 @@ from contextlib import closing
 
 import pytest
 from chart import Operator
-from chatting import DIRECT, DOMAIN, JULIET, ask, juliet_at, transfer
-from client import Client, Refused
+from chatting import DIRECT, DOMAIN, JULIET, ask, connect, juliet_at, transfer
+from raw_client.protocol import Refused
 from clusters import Cluster
 from pki import Authority
 
@@ -40,11 +40,11 @@ def login(cluster, name, password):
     """Whether the user gets in with that password, at the member that leads."""
     trusted = cluster.binding("cb1")["ca.crt"]
     with cluster.bed.port(cluster.namespace, f"pod/{cluster.status()['leader']}", DIRECT) as port:
-        with closing(Client(port, DOMAIN, trusted)) as client:
+        with closing(connect(port, DOMAIN, trusted)) as client:
             try:
                 client.authenticate("PLAIN", f"\0{name}\0{password}")
             except Refused as refused:
-                assert str(refused) in ("not-authorized", "account-disabled")
+                assert refused.condition in ("not-authorized", "account-disabled")
                 return False
             return True
 
@@ -161,7 +161,7 @@ def writes_after_a_restart(bed: Bed, operator: Operator, cluster: Cluster) -> li
     eventually(passes, "a pass read the users", within=CHANGE)
     # It has ended once another one has begun.
     before = passes()
-    bed.kubectl("annotate", "xmc", cluster.name, f"look={start}", "--overwrite", "--namespace", cluster.namespace)
+    cluster.wake_operator()
     eventually(lambda: passes() > before, "another pass read them", within=CHANGE)
     return asked(["create", "patch", "update", "delete"])
 
@@ -240,7 +240,7 @@ def test_a_ca_that_is_missing_leaves_members_alone_and_another_one_needs_no_rest
         files = [tmp_path / f"of-{authority.certificate.stem}.{end}" for end in ("crt", "key")]
         trusted = cluster.binding("cb1")["ca.crt"]
         with bed.port(cluster.namespace, f"pod/{cluster.status()['leader']}", DIRECT) as port:
-            with closing(Client(port, DOMAIN, trusted, files)) as client:
+            with closing(connect(port, DOMAIN, trusted, files)) as client:
                 client.authenticate("EXTERNAL", "")
                 return True
 
