@@ -3,9 +3,11 @@
 import subprocess
 from pathlib import Path
 
+from conftest import binaries
+
 SCRIPT = Path(__file__).resolve().parents[2] / "scripts/command-page"
 
 
-def test_the_reference_of_commands_is_up_to_date(binaries: Path) -> None:
-    done = subprocess.run([SCRIPT, "--check", binaries], capture_output=True, text=True, check=False)
+def test_the_reference_of_commands_is_up_to_date() -> None:
+    done = subprocess.run([SCRIPT, "--check", binaries()], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

@@ -175,7 +175,7 @@ pub struct Clients {
     pub on_conflict: OnConflict,
     /// Maximum number of concurrent resources per user. Default 16; 1 to 1 000.
     pub resources: u32,
-    /// Maximum number of users in the cluster. At this limit, the node rejects new users. From level 6, the default
+    /// Maximum number of users in the cluster. At this limit, the node rejects new users. The default
     /// follows the [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1 000 000.
     pub users: u32,
     /// Rate limit for one client stream, in stanzas per second. Excess stanzas are delayed, not rejected. Default none;

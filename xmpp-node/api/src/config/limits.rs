@@ -19,7 +19,7 @@ pub struct Limits {
     pub max_stanza_bytes: usize,
     /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
-    /// Maximum number of concurrent streams of all kinds. From level 6, the default follows the
+    /// Maximum number of concurrent streams of all kinds. The default follows the
     /// [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1 000 000.
     pub connections: usize,
     /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network counts as one address. 0
