@@ -12,8 +12,10 @@ import ssl
 import subprocess
 import sys
 import tarfile
+import time
 from contextlib import AbstractContextManager, ExitStack, closing
 from pathlib import Path
+from typing import Any, Self
 from urllib.parse import urlsplit
 
 import belongings
@@ -25,18 +27,25 @@ from test_embedded_store import StoreCluster
 from chat.files import Slot  # isort: skip
 
 ROOT = Path(__file__).resolve().parents[2]
-COMMIT, LEVEL = "b94adc5", 5
-#: The kept node has the URL of its database in its state, so the port is fixed. It is below those that other tests choose from.
-DATABASE_PORT = 14990
 SETTINGS = ["chat show", "cluster contacts", "domain list", "room service list", "user list"]
-
-
-def released_programs() -> Path:
-    return Path(subprocess.check_output(["scripts/releases"], cwd=ROOT, text=True).strip()) / COMMIT
 
 
 class ChatCluster(StoreCluster):
     """A cluster, and the data of each kind that it gets."""
+
+    commit, level = "b94adc5", 5
+    #: The kept node has the URL of its database in its state, so the port is fixed. It is below those that other tests choose from.
+    database_port = 14990
+
+    @classmethod
+    def programs(cls) -> Path:
+        """The folder with the programs of the release."""
+        return Path(subprocess.check_output(["scripts/releases"], cwd=ROOT, text=True).strip()) / cls.commit
+
+    @classmethod
+    def configured(cls, programs: Path) -> AbstractContextManager[Self]:
+        """Three configured nodes, of which none runs yet. They write a snapshot after 1 MiB of log."""
+        return cls.temporary(programs, settings=[TOLERANT, "[limits]\nsnapshot_log_bytes = 1048576"], off=["web"])
 
     def add_user(self, name: str) -> None:
         self.nodes[0].ask("put_user", {"name": name, "password": PASSWORD})
@@ -65,6 +74,13 @@ class ChatCluster(StoreCluster):
         first.printed("user disable eve@other.example.test")
         return self.upload()
 
+    def fill_snapshot_and_log(self) -> str:
+        """Like `fill`, but a part of the data is only in the log."""
+        file = self.fill()
+        self.write_snapshots([self.nodes[0]])
+        belongings.say_more(self.site(self.nodes[0]))
+        return file
+
     def upload(self) -> str:
         return urlsplit(Slot(self.site(self.nodes[0])).filled().url).path
 
@@ -80,6 +96,10 @@ class ChatCluster(StoreCluster):
         found = {command: json.loads(host.printed(f"-o json {command}")) for command in SETTINGS}
         found |= belongings.seen(self.site(host)) | {"file": self.download(host, file)}
         return json.loads(json.dumps(found, default=str))
+
+    def unexpired(self, expected: dict[str, Any]) -> dict[str, object]:
+        """The part of `expected.json` that must still be seen today."""
+        return expected["seen"]
 
     def write_snapshots(self, hosts: list[Node]) -> None:
         """Sends headlines, which nobody keeps, until each of these nodes has written a new snapshot."""
@@ -104,9 +124,7 @@ class ChatCluster(StoreCluster):
         wait_until(is_complete, f"{host.name} is ready, and its store is complete")
 
 
-def chat_cluster(programs: Path) -> AbstractContextManager[ChatCluster]:
-    """Three configured nodes, of which none runs yet. They write a snapshot after 1 MiB of log."""
-    return ChatCluster.temporary(programs, settings=[TOLERANT, "[limits]\nsnapshot_log_bytes = 1048576"], off=["web"])
+released_programs, chat_cluster = ChatCluster.programs, ChatCluster.configured
 
 
 def restore_dump(server: Postgres, dump: Path) -> None:
@@ -115,18 +133,17 @@ def restore_dump(server: Postgres, dump: Path) -> None:
     server.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--dbname=chat", "--command=SET ROLE xmpp", "--file=dump.sql")
 
 
-def record(folder: Path, backend: str) -> None:
+def record(release: type[ChatCluster], folder: Path, backend: str) -> None:
     folder.mkdir(parents=True)
     with ExitStack() as stack:
-        server = stack.enter_context(postgres(DATABASE_PORT)) if backend == "postgresql" else None
-        cluster = stack.enter_context(chat_cluster(released_programs()))
+        server = stack.enter_context(postgres(release.database_port)) if backend == "postgresql" else None
+        cluster = stack.enter_context(release.configured(release.programs()))
         host = cluster.nodes[0]
         host.start()
         host.printed("cluster initialize")
         cluster.enable_chat(server)
-        file = cluster.fill()
-        cluster.write_snapshots([host])
-        belongings.say_more(cluster.site(host))
+        began = int(time.time())
+        file = cluster.fill_snapshot_and_log()
         cluster.wait_for_store(host)
         key = cluster.directory / "key"
         recipient = json.loads(host.printed(f"-o json backup key {key}"))["recipient"]
@@ -141,10 +158,10 @@ def record(folder: Path, backend: str) -> None:
             (folder / "dump.sql.gz").write_bytes(gzip.compress(dump.encode()))
         host.start()
         cluster.wait_for_store(host)
-        expected = {"file": file, "seen": cluster.seen(host, file)}
+        expected = {"began": began, "file": file, "seen": cluster.seen(host, file)}
         (folder / "expected.json").write_text(json.dumps(expected, ensure_ascii=False, indent=1) + "\n")
 
 
 if __name__ == "__main__":
     for name in "sqlite", "postgresql":
-        record(Path(sys.argv[1]).resolve() / name, name)
+        record(ChatCluster, Path(sys.argv[1]).resolve() / name, name)

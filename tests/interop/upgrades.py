@@ -1,0 +1,211 @@
+"""The checks that each release with a store gets. A subclass of `ChatCluster` names the release and knows its kinds of data."""
+
+import json
+import sqlite3
+import subprocess
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager, suppress
+from itertools import count
+from pathlib import Path
+
+from belongings import page
+from conftest import binaries
+from former_servers import DOMAIN, ROOMS, Client
+from harness import Node, wait_until
+from postgres import postgres
+from release_0_3 import ROOT, ChatCluster, restore_dump
+
+from chat.rooms import enter  # isort: skip
+from wire import Unexpected  # isort: skip
+
+DATA = ROOT / "tests/tests/released/data"
+WRITER, READER, HALL = f"writer@{DOMAIN}", f"reader@{DOMAIN}", f"hall@{ROOMS}"
+
+
+def assert_kept(released: object, now: object, path: str = "") -> None:
+    """Objects may have gained fields. All else is equal."""
+    if isinstance(released, dict) and isinstance(now, dict):
+        for key, value in released.items():
+            assert key in now, f"{path}/{key} is missing"
+            assert_kept(value, now[key], f"{path}/{key}")
+    elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
+        for index, pair in enumerate(zip(released, now, strict=True)):
+            assert_kept(*pair, f"{path}/{index}")
+    else:
+        assert now == released, path
+
+
+def assert_whole(cluster: ChatCluster, backend: str) -> None:
+    host, expected = cluster.nodes[0], json.loads((DATA / cluster.commit / backend / "expected.json").read_text())
+    cluster.wait_for_store(host)
+    assert_kept(cluster.unexpired(expected), cluster.seen(host, expected["file"]))
+
+
+@contextmanager
+def released_directory(release: type[ChatCluster], backend: str) -> Iterator[ChatCluster]:
+    """A node of this build in the kept directory of a release."""
+    files = DATA / release.commit / backend
+    with ExitStack() as stack:
+        if backend == "postgresql":
+            restore_dump(stack.enter_context(postgres(release.database_port)), files / "dump.sql.gz")
+        cluster = stack.enter_context(release.configured(binaries()))
+        host = cluster.nodes[0]
+        subprocess.run(["tar", "--no-same-owner", "-xzf", files / "node.tar.gz", "-C", host.directory], check=True)
+        host.start()
+        yield cluster
+
+
+def assert_backup_is_restored_whole(release: type[ChatCluster], backend: str) -> None:
+    files = DATA / release.commit / backend
+    with release.configured(binaries()) as cluster:
+        cluster.nodes[0].start()
+        cluster.nodes[0].printed(f"restore {files / 'xmpp.backup'} --identity {files / 'key'}")
+        assert_whole(cluster, backend)
+
+
+class Traffic:
+    """A user sends numbered messages to another user and to a room, and moves to the next node when its connection ends."""
+
+    def __init__(self, cluster: ChatCluster) -> None:
+        self.cluster, self.numbers, self.runs = cluster, count(), False
+        #: The numbers whose two messages a node has accepted. Others were on their way when a connection ended.
+        self.accepted: list[int] = []
+
+    def send(self, host: Node) -> None:
+        writer = Client(self.cluster.site(host), WRITER)
+        with closing(writer.socket):
+            enter(writer, HALL, "writer")
+            while self.runs:
+                number = next(self.numbers)
+                writer.write(READER, f"<body>{number}</body>")
+                writer.write(HALL, f"<body>{number}</body>", "groupchat")
+                errors = [it for it in writer.inbox if it.get("type") == "error"]
+                assert not errors, f"{host.name} has refused message {number}"
+                writer.inbox.clear()
+                self.accepted.append(number)
+                time.sleep(0.1)  # bounds the load
+
+    def run(self) -> None:
+        for turn in count():
+            if not self.runs:
+                return
+            with suppress(OSError, Unexpected):
+                self.send(self.cluster.nodes[turn % 3])
+            time.sleep(0.1)
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        self.runs = True
+        with ThreadPoolExecutor(1) as thread:
+            self.sending = thread.submit(self.run)
+            try:
+                yield
+            finally:
+                self.runs = False
+        self.sending.result()
+
+    def goes_on(self) -> None:
+        wanted = len(self.accepted) + 2
+        wait_until(lambda: self.sending.done() or len(self.accepted) >= wanted, "messages are accepted", 60)
+        assert not self.sending.done(), self.sending.exception()
+
+    def assert_archived(self, host: Node) -> None:
+        reader = Client(self.cluster.site(host), READER)
+        for archive in "", HALL:
+            numbers, after = [], ""
+            while results := page(reader, paging=f"<max>100</max>{after}", of=archive).results:
+                numbers += [int(it.findtext(".//{*}body")) for it in results]
+                after = f"<after>{results[-1].get('id')}</after>"
+            assert numbers == sorted(set(numbers)), "each once, and in order"
+            assert not set(self.accepted) - set(numbers), f"missing on {host.name}"
+        reader.end()
+
+
+def leads(cluster: ChatCluster, host: Node) -> bool:
+    """If it does not, asks for that."""
+    if not (is_leader := host.status()["role"] == "leader"):
+        host.printed(f"cluster transfer-leader --to {host.name}")
+    return is_leader
+
+
+def roll(cluster: ChatCluster, traffic: Traffic, programs: Path) -> None:
+    """Each node leads after it was replaced, so that each release leads the other. One is killed instead of stopped."""
+    for host in cluster.nodes:
+        traffic.goes_on()
+        (host.kill if host is cluster.nodes[1] else host.stop)()
+        host.start(programs / "xmpp-node")
+        cluster.settled()
+        wait_until(lambda: leads(cluster, host), f"{host.name} leads")
+    traffic.goes_on()
+
+
+def assert_upgrades_and_goes_back(release: type[ChatCluster], backend: str) -> None:
+    """Three nodes are upgraded under traffic, go back, are upgraded again, and raise their level."""
+    old, new = release.programs(), binaries()
+    with ExitStack() as stack:
+        # The released `xmpp` asks all nodes, so its commands must keep working too.
+        cluster = stack.enter_context(release.configured(old))
+        server = stack.enter_context(postgres(cluster.port + 10)) if backend == "postgresql" else None
+        first, traffic = cluster.nodes[0], Traffic(cluster)
+        cluster.form()
+        cluster.enable_chat(server)
+        file = cluster.fill()
+        for name in "writer", "reader":
+            cluster.add_user(name)
+        first.printed("room create hall")
+        before = cluster.seen(first, file)
+
+        def change_settings() -> None:
+            """The commands of this build must store nothing that the release cannot read."""
+            for command in ["chat enable --archive-days 36500", "domain set other.example.test --resources 7", "room serve"]:
+                done = first.run(new / "xmpp", "--socket", first.socket, *command.split())
+                assert done.returncode == 0, done
+
+        def assert_nothing_is_lost(level: int, reader: Node) -> None:
+            def agree() -> bool:
+                statuses = [host.status() for host in cluster.nodes]
+                assert {it["level"]["current"] for it in statuses} == {level}
+                return len({(it["applied"], it["digest"]) for it in statuses}) == 1
+
+            wait_until(agree, "the members have the same state")
+            for host in cluster.nodes:
+                cluster.wait_for_store(host)
+                traffic.assert_archived(host)
+            now = cluster.seen(reader, file)
+            # The traffic changes the users' waiting messages, and `change_settings` a domain.
+            assert_kept({name: value for name, value in before.items() if name not in ("user list", "domain list")}, now)
+
+        with traffic.running():
+            roll(cluster, traffic, new)
+            change_settings()
+            # The release has to start from snapshots of this build.
+            cluster.write_snapshots(cluster.nodes)
+            roll(cluster, traffic, old)
+        assert_nothing_is_lost(release.level, cluster.nodes[1])
+
+        with traffic.running():
+            roll(cluster, traffic, new)
+            newest = first.status()["level"]["supported"]
+            assert newest > release.level
+            wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
+            traffic.goes_on()
+        assert_nothing_is_lost(newest, cluster.nodes[2])
+
+        def is_store_upgraded() -> bool:
+            if server:
+                return server.sql("SELECT version FROM xmpp_store", "chat") == "2"
+            with closing(sqlite3.connect(f"file:{first.directory}/data/store/store.sqlite?mode=ro", uri=True)) as store:
+                return store.execute("PRAGMA user_version").fetchone() == (2,)
+
+        wait_until(is_store_upgraded, "the store has the schema of the new level", 30)
+
+        # From now on the release refuses the data, and leaves it intact.
+        cluster.write_snapshots([first])
+        first.kill()
+        refused = first.run(old / "xmpp-node", "--config", first.directory / "node.toml")
+        assert refused.returncode != 0 and "newer release" in refused.stderr, refused
+        first.start(new / "xmpp-node")
+        cluster.wait_for_store(first)
+        traffic.assert_archived(first)
