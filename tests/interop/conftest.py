@@ -15,11 +15,11 @@ import pytest
 sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[1])]
 
 import bounded  # noqa: E402
-import durations  # noqa: E402
 import ports  # noqa: E402
 import workers  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
 from domain_controller import samba  # noqa: E402, F401
+from durations import Durations  # noqa: E402
 from harness import TOLERANT, Authority, Cluster, Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from raw_client.stream import Stream  # noqa: E402
@@ -94,7 +94,6 @@ def rooms(cluster):
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--prosody", action="store_true", help="run the tests marked `reference` against Prosody, see reference.py")
-    durations.add_option(parser)
 
 
 def pytest_xdist_auto_num_workers(config):
@@ -107,7 +106,7 @@ def pytest_configure(config):
         config.option.reportchars += "P"  # they print measurements
     config.pluginmanager.register(Comparison() if config.option.prosody else Table(), "table")
     config.pluginmanager.register(Deadlines(timeout=300))
-    config.pluginmanager.register(durations.Durations(config))
+    config.pluginmanager.register(Durations(config))
     config.pluginmanager.register(workers)
     bounded.keep_cancellations()
 

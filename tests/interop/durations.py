@@ -1,7 +1,7 @@
 """A pytest plugin that measures the wall time and CPU time of each test, and starts the longest files first.
 
 The summary lists the longest files, and the JUnit report has the property `cpu` for each test. The order comes from `durations.txt`
-beside `pytest.ini`, which `--record-durations` updates for the files that ran.
+beside `pytest.ini`. With XMPP_RECORD_DURATIONS=1, a run updates the lines of its files.
 """
 
 import os
@@ -12,9 +12,11 @@ from pathlib import Path
 
 import pytest
 
-HEADER = "# Seconds of wall time and of CPU time. `pytest --record-durations` writes this file.\n"
+HEADER = "# Seconds of wall time and of CPU time. A run with XMPP_RECORD_DURATIONS=1 writes this file.\n"
 #: The number of files in the summary.
 SHOWN = 20
+#: The wall time that is assumed for a file without a record, seconds.
+USUAL = 30
 
 
 def cpu_time(pid: int | str) -> float:
@@ -30,10 +32,6 @@ def cpu_time(pid: int | str) -> float:
     return seconds
 
 
-def add_option(parser: pytest.Parser) -> None:
-    parser.addoption("--record-durations", action="store_true", help="update durations.txt, which orders the test files")
-
-
 class Durations:
     """A test's times include its fixtures, so the first test of a file pays for those that the file shares."""
 
@@ -45,8 +43,7 @@ class Durations:
         self.cpu: Counter[str] = Counter()
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
-        # A file without a record may be long too.
-        items.sort(key=lambda item: -self.recorded.get(item.path.name, (float("inf"), 0))[0])
+        items.sort(key=lambda item: -self.recorded.get(item.path.name, (USUAL, 0))[0])
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_setup(self) -> Generator[None, None, None]:
@@ -78,7 +75,7 @@ class Durations:
         terminalreporter.write_line(row(f"in all {len(self.wall)} files", self.wall.total(), self.cpu.total()))
 
     def pytest_sessionfinish(self) -> None:
-        if hasattr(self.config, "workerinput") or not self.config.option.record_durations:
+        if hasattr(self.config, "workerinput") or os.environ.get("XMPP_RECORD_DURATIONS") != "1":
             return
         times = self.recorded | {name: (wall, self.cpu[name]) for name, wall in self.wall.items()}
         rows = [row(name, *times[name]) + "\n" for name in sorted(times) if (self.path.parent / name).exists()]

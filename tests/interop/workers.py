@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from xdist.workermanage import WorkerController
 
-#: A worker computes for about a third of its time. More workers would only make tests miss their timeouts.
+#: A worker computes for about a quarter of its time. This leaves room for peaks, and for the Kubernetes stories.
 WORKERS_PER_CORE = 3
 #: ports.py has room for so many.
 MOST_WORKERS = 12
