@@ -3,6 +3,7 @@
 //! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
 
 mod chat;
+mod rooms;
 mod scram;
 mod serving;
 mod unmanaged;
@@ -29,9 +30,9 @@ use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_demo::site::DOMAIN;
 
-use crate::server::{USERS, user};
+use crate::crowd::{USERS, user};
 use scram::proof;
-pub(crate) use serving::result_for;
+pub use serving::result_for;
 
 /// Buffer space for one read, in bytes.
 const READ: usize = 4096;
@@ -44,11 +45,11 @@ pub struct Clients {
     salted: Mutex<HashMap<Vec<u8>, [u8; 32]>>,
     numbers: AtomicUsize,
     /// The users over whom sessions are spread.
-    pub(crate) users: usize,
+    pub users: usize,
     /// Their address, unless the system chooses it.
     from: Option<IpAddr>,
     /// The domain in their stream headers.
-    pub(crate) domain: &'static str,
+    pub domain: &'static str,
 }
 
 impl Clients {
@@ -87,7 +88,8 @@ impl Clients {
     }
 
     /// Spreads sessions over so many users, at least one.
-    pub(crate) fn of_users(self, users: usize) -> Self {
+    #[must_use]
+    pub fn of_users(self, users: usize) -> Self {
         let users = users.max(1);
         Self { users, ..self }
     }
@@ -141,7 +143,7 @@ impl Clients {
     }
 
     /// Makes a TLS handshake, and closes the connection.
-    pub(crate) async fn handshake(&self, to: SocketAddr) -> Result<()> {
+    pub async fn handshake(&self, to: SocketAddr) -> Result<()> {
         let (name, socket) = (ServerName::try_from(DOMAIN)?, TcpStream::connect(to).await?);
         socket.set_nodelay(true)?;
         Ok(self.tls.connect(name, socket).await?.shutdown().await?)
@@ -247,7 +249,7 @@ impl Client {
     }
 
     /// Authenticates as a guest.
-    pub(crate) async fn log_in_anonymously(&mut self) -> Result<()> {
+    pub async fn log_in_anonymously(&mut self) -> Result<()> {
         let sasl = ns::SASL;
         self.send(&format!(
             "<auth xmlns='{sasl}' mechanism='ANONYMOUS'>=</auth>"

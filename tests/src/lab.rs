@@ -91,7 +91,7 @@ impl Lab {
     }
 
     /// The same with [`Plan::sections`].
-    pub(crate) async fn with_sections(
+    pub async fn with_sections(
         binary: &Path,
         nodes: u8,
         bridges: Vec<String>,
@@ -358,7 +358,7 @@ pub async fn until(what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
 }
 
 /// Like [`until`], with another timeout.
-pub(crate) async fn within(time: Duration, what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
+pub async fn within(time: Duration, what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
     let deadline = Instant::now() + time;
     while !is().await {
         ensure!(Instant::now() < deadline, "not within {time:?}: {what}");

@@ -1,6 +1,5 @@
 //! The integration tests of this crate, in one executable so that it is linked once.
 
-mod benches;
 mod cluster;
 mod corpus;
 mod documents;

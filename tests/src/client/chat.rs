@@ -14,7 +14,7 @@ use super::Client;
 
 impl Client {
     /// Fetches the roster, and counts the contacts with subscriptions in both directions.
-    pub(crate) async fn mutual_contacts(&mut self) -> Result<usize> {
+    pub async fn mutual_contacts(&mut self) -> Result<usize> {
         let query = format!("<query xmlns='{}'/>", ns::ROSTER);
         let (_, roster) = self.ask("type='get'", &query).await?;
         let roster = std::str::from_utf8(roster.bytes())?;
@@ -22,14 +22,14 @@ impl Client {
     }
 
     /// The number of messages in the archive of the user.
-    pub(crate) async fn archived(&mut self) -> Result<u64> {
+    pub async fn archived(&mut self) -> Result<u64> {
         let (_, end) = self.query("<max>0</max>").await?;
         let count = end.text_at(&["fin", "set", "count"]);
         Ok(count.with_context(|| format!("{end:?}"))?.parse()?)
     }
 
     /// The bodies of so many archived messages before the one with this id.
-    pub(crate) async fn page(&mut self, messages: u64, before: &str) -> Result<Vec<String>> {
+    pub async fn page(&mut self, messages: u64, before: &str) -> Result<Vec<String>> {
         let set = format!("<max>{messages}</max><before>{before}</before>");
         let body = |result: &Element| {
             let body = result.text_at(&["result", "forwarded", "message", "body"]);
@@ -39,7 +39,7 @@ impl Client {
     }
 
     /// Gets a slot, and sends a file to this port for browsers.
-    pub(crate) async fn upload(&mut self, to: SocketAddr, file: &[u8]) -> Result<()> {
+    pub async fn upload(&mut self, to: SocketAddr, file: &[u8]) -> Result<()> {
         let size = file.len();
         let request =
             format!("<request xmlns='urn:xmpp:http:upload:0' filename='a.bin' size='{size}'/>");

@@ -25,7 +25,7 @@ impl Client {
     }
 
     /// Like [`Self::serve`], and also writes what `heard` appends to its buffer.
-    pub(crate) fn answer(
+    pub fn answer(
         mut self,
         mut heard: impl FnMut(&Element, &mut BytesMut) + Send + 'static,
     ) -> mpsc::Sender<Bytes> {
@@ -59,7 +59,7 @@ impl Client {
 }
 
 /// The result for a request of the server.
-pub(crate) fn result_for(request: &Element, payload: &str) -> String {
+pub fn result_for(request: &Element, payload: &str) -> String {
     let id = request.attribute("id").unwrap_or_default();
     let to = request
         .attribute("from")

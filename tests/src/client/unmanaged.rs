@@ -8,11 +8,11 @@ use xmpp_core::ns;
 use xmpp_demo::site::DOMAIN;
 
 use super::{Client, Clients};
-use crate::server::user;
+use crate::crowd::user;
 
 impl Clients {
     /// Like [`Self::session`] for the user with this number, but does not enable XEP-0198.
-    pub(crate) async fn unmanaged_session(
+    pub async fn unmanaged_session(
         self: &Arc<Self>,
         to: SocketAddr,
         number: usize,

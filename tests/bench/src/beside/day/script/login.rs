@@ -1,0 +1,114 @@
+//! The login of one person: roster and PEP nodes, then presence and rooms, then last night's messages.
+
+use std::fmt::Write as _;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use xmpp_core::ns;
+use xmpp_tests::crowd::user;
+
+use super::{Day, MAM, PUBSUB, form};
+use crate::beside::day::desk::{CAPABILITIES, Desk, Due, FOLLOWED, Step};
+use crate::company::content::{AVATAR, BOOKMARKS, MARKERS, bundle_node, devices};
+use crate::company::{address, room_address};
+use crate::peers::Peer;
+
+impl Day<'_> {
+    /// Returns the duration of the login.
+    pub(super) async fn log_in(&self, person: usize) -> Result<Duration> {
+        let (company, began) = (self.company, Instant::now());
+        let client = self.server.client_of(person, person).await?.1;
+        let desk = self.people[person]
+            .desk
+            .get_or_init(|| Desk::new(person, client, &self.counts));
+        let (roster, rooms, step) = (company.roster(person), &company.rooms[person], Step::new());
+        let get = |to: usize, node: &str, count| {
+            let query = format!("<pubsub xmlns='{PUBSUB}'><items node='{node}'/></pubsub>");
+            self.iq(
+                desk,
+                &step,
+                &format!("type='get' to='{}'", address(to)),
+                &query,
+                Some(count),
+            )
+        };
+        let query = format!("<query xmlns='{}'/>", ns::ROSTER);
+        let requests = [
+            self.iq(desk, &step, "type='get'", &query, Some(roster.len())),
+            self.iq(
+                desk,
+                &step,
+                "type='set'",
+                &format!("<enable xmlns='{}'/>", ns::CARBONS),
+                None,
+            ),
+            get(person, BOOKMARKS, rooms.len()),
+            get(person, MARKERS, company.read_markers(person)),
+            get(person, &bundle_node(devices(person)[0]), 1),
+            get((person + 1) % company.people, AVATAR, 1),
+        ];
+        desk.send(requests.concat()).await?;
+        self.complete(step).await?;
+
+        let (step, caps) = (Step::new(), &CAPABILITIES.0);
+        let if_online = |other: usize| self.people.get(other)?.is_online.get().then_some(&step);
+        // ejabberd sends only the last items of contacts who are online at the time.
+        let sends_all_items = self.server.name != Peer::Ejabberd.name();
+        for other in roster {
+            if other < self.people.len() {
+                desk.expect(Due::Presence(other as u32), if_online(other), None);
+            }
+            if sends_all_items || if_online(other).is_some() {
+                for node in 0..FOLLOWED.len() as u8 {
+                    desk.expect(Due::Item(other as u32, node), if_online(other), None);
+                }
+            }
+        }
+        let mut stanzas = format!("<presence>{caps}</presence>");
+        for &room in rooms {
+            for other in self.occupants(room) {
+                let step = if other == person {
+                    Some(&step)
+                } else {
+                    if_online(other)
+                };
+                desk.expect(Due::Occupant(room as u32, other as u32), step, None);
+            }
+            let (to, nick, muc) = (room_address(room), user(person), ns::MUC);
+            write!(
+                stanzas,
+                "<presence to='{to}/{nick}'><x xmlns='{muc}'><history maxstanzas='0'/></x>{caps}</presence>"
+            )?;
+        }
+        desk.send(stanzas).await?;
+        self.complete(step).await?;
+
+        let (step, start) = (Step::new(), company.last_evening().to_string());
+        let form = form(MAM, [("start".to_owned(), &*start)]);
+        let query = format!(
+            "<query xmlns='{MAM}'>{form}<set xmlns='{}'><max>50</max></set></query>",
+            ns::RESULT_SET
+        );
+        let of_rooms = rooms
+            .iter()
+            .map(|&room| (room_address(room), company.archived_in(room).1));
+        let mut requests = String::new();
+        for (archive, serials) in [(address(person), company.archived().1)]
+            .into_iter()
+            .chain(of_rooms)
+        {
+            serials.for_each(|serial| desk.expect(Due::Message(serial), Some(&step), None));
+            requests += &self.iq(
+                desk,
+                &step,
+                &format!("type='set' to='{archive}'"),
+                &query,
+                None,
+            );
+        }
+        desk.send(requests).await?;
+        self.complete(step).await?;
+        self.people[person].is_online.set(true);
+        Ok(began.elapsed())
+    }
+}

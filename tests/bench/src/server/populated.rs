@@ -1,0 +1,88 @@
+//! Starts servers that have their users from the beginning: the peers, and ours for crowds.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result};
+use tokio::sync::OnceCell;
+use xmpp_tests::client::Clients;
+use xmpp_tests::crowd::PASSWORD;
+
+use super::{Kind, Server, bridges, printed};
+use crate::company::{Company, import};
+use crate::peers::{Link, Peer};
+use crate::population::{Population, backup};
+
+impl Server {
+    /// Starts a peer for so many pairs of bridges, with or without an archive of messages.
+    ///
+    /// # Errors
+    /// If it is not installed, or does not start.
+    pub async fn peer(peer: Peer, pairs: u8, archives: bool) -> Result<Self> {
+        Self::start_peer(peer, pairs.into(), archives, Population::USUAL, None, None).await
+    }
+
+    /// Starts a peer with these users and one pair of bridges.
+    pub(crate) async fn peer_with(peer: Peer, population: Population) -> Result<Self> {
+        let server = Self::start_peer(peer, 1, false, population, None, None).await?;
+        server.having(population)
+    }
+
+    /// The same for three nodes of this program.
+    pub(crate) async fn ours_with(binary: &Path, population: Population) -> Result<Self> {
+        let server = Self::ours(binary, 3, 1).await?;
+        backup::restore(server.lab().context("the cluster is ours")?, population).await?;
+        server.having(population)
+    }
+
+    /// Starts a peer with a company and the features for chat.
+    pub(crate) async fn peer_of(peer: Peer, company: &Company) -> Result<Self> {
+        let population = Population::new(company.people, 0);
+        let server = Self::start_peer(peer, 1, true, population, Some(company), None).await?;
+        server.having(population)
+    }
+
+    /// The same for three nodes of this program.
+    pub(crate) async fn ours_of(
+        binary: &Path,
+        company: &Company,
+        say: &dyn Fn(&str),
+    ) -> Result<Self> {
+        let server = Self::ours(binary, 3, 1).await?;
+        import::load(&server, company, say).await?;
+        server.having(Population::new(company.people, 0))
+    }
+
+    fn having(mut self, population: Population) -> Result<Self> {
+        let clients = Clients::new(&self.ca, PASSWORD)?.of_users(population.users);
+        self.clients = Arc::new(clients).into();
+        Ok(self)
+    }
+
+    pub(super) async fn start_peer(
+        peer: Peer,
+        pairs: usize,
+        archives: bool,
+        population: Population,
+        company: Option<&Company>,
+        link: Option<&Link<'_>>,
+    ) -> Result<Self> {
+        let running = peer
+            .start(&bridges(pairs), archives, population, company, link)
+            .await?;
+        let version = |package| {
+            printed(Command::new("dpkg-query").args(["-Wf", "${Package} ${Version}", package]))
+        };
+        Ok(Self {
+            name: peer.name().to_owned(),
+            version: peer.package().map(version).unwrap_or_default(),
+            nodes: running.ports(),
+            partner: None,
+            pairs,
+            ca: running.ca.clone(),
+            clients: OnceCell::new(),
+            kind: Kind::Peer(running),
+        })
+    }
+}
