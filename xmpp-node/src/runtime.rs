@@ -1,4 +1,4 @@
-//! Shared by all other layers: threads, periodic work, admission control, and the parser of the configuration file.
+//! Shared by all other layers: threads, periodic work, admission control, rate limits, and the parser of the configuration file.
 
 pub mod admission;
 pub mod cgroup;
@@ -7,6 +7,7 @@ pub(crate) mod managed;
 mod source;
 pub mod stream_threads;
 pub(crate) mod ticks;
+pub(crate) mod token_bucket;
 pub(crate) mod workers;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -9,7 +9,7 @@ const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
 const LAYERS: &[(&str, &str)] = &[
     (
         "runtime",
-        "config_file managed ticks stream_threads source workers admission",
+        "config_file managed ticks token_bucket stream_threads source workers admission",
     ),
     (
         "observability",

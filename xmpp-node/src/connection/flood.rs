@@ -9,6 +9,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_core::router::Limits;
 
+use crate::runtime::token_bucket::TokenBucket;
+
 /// From each backlog on, which is a part of the limits of a queue: the time in which one sender may send as much as these
 /// limits. With the defaults, that is 140 kB or 83 stanzas a second, and then 9 kB or 5 stanzas.
 const PACES: [(f64, Duration); 2] = [
@@ -24,8 +26,9 @@ pub(crate) struct Flood {
     /// A part of the limits of a queue.
     sent: f64,
     rooms: Vec<String>,
-    /// When they were looked up, or when the wait after that ends.
-    since: Instant,
+    looked_up: Instant,
+    /// It allows no burst: the stream waits until the bucket is full.
+    bucket: TokenBucket,
     waits: bool,
 }
 
@@ -34,7 +37,8 @@ impl Flood {
         Self {
             sent: 0.0,
             rooms: Vec::new(),
-            since: now,
+            looked_up: now,
+            bucket: TokenBucket::full(now),
             waits: false,
         }
     }
@@ -64,15 +68,20 @@ impl Flood {
         let pace = PACES.iter().rfind(|(from, _)| backlog >= *from);
         // With very small limits, one stanza is a large part of them, and must not stop its stream for minutes.
         let sent = std::mem::take(&mut self.sent).min(8.0 * STEP);
-        let due = self.since + pace.map_or(Duration::ZERO, |(_, time)| time.mul_f64(sent));
-        (self.since, self.waits) = (due.max(now), due > now);
+        let cost = pace.map_or(Duration::ZERO, |(_, time)| time.mul_f64(sent));
+
+        // The time that the stream took to send this counts towards its cost.
+        self.bucket.take(cost, self.looked_up);
+        self.looked_up = now;
+        self.waits = self.bucket.full_at() > now;
         self.waits
     }
 
     /// When more may be read; `None`: now.
     pub(crate) fn waits_until(&mut self) -> Option<Instant> {
-        self.waits = self.waits && self.since > Instant::now();
-        self.waits.then_some(self.since)
+        let until = self.bucket.full_at();
+        self.waits = self.waits && until > Instant::now();
+        self.waits.then_some(until)
     }
 }
 
@@ -90,7 +99,7 @@ mod tests {
             let room = if number % 100 == 0 { "quiet" } else { "hall" };
             let backlog = |room: &str| if room == "hall" { backlog } else { 0.0 };
             if flood.sent(room, bytes, Limits::default(), now, backlog) {
-                now = flood.since;
+                now = flood.bucket.full_at();
             }
         }
         (now - start).as_secs_f64().round() as u64

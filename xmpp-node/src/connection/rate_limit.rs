@@ -11,8 +11,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_core::router::BridgeLimits;
 
-/// Seconds that a stream may be ahead of its rate.
-const BURST: f64 = 1.0;
+use crate::runtime::token_bucket::TokenBucket;
+
+/// How far a stream may be ahead of its rate.
+const BURST: Duration = Duration::from_secs(1);
 /// The shortest wait: a shorter one is not worth a timer.
 const LEAST: Duration = Duration::from_millis(1);
 
@@ -46,9 +48,9 @@ impl From<BridgeLimits> for Rates {
 #[derive(Debug)]
 pub(crate) struct RateLimit {
     rates: Rates,
-    /// Stanzas and bytes that may be read now. Below 0, the stream was too fast.
-    stanzas: f64,
-    bytes: f64,
+    stanzas: TokenBucket,
+    bytes: TokenBucket,
+    /// When the wait was last computed. Input is charged at this time, which saves reading the clock.
     at: Instant,
 }
 
@@ -57,8 +59,8 @@ impl RateLimit {
     pub(crate) fn new(rates: Rates, now: Instant) -> Self {
         Self {
             rates,
-            stanzas: f64::from(rates.stanzas_per_second) * BURST,
-            bytes: rates.bytes_per_second as f64 * BURST,
+            stanzas: TokenBucket::full(now),
+            bytes: TokenBucket::full(now),
             at: now,
         }
     }
@@ -77,40 +79,36 @@ impl RateLimit {
 
     /// So many bytes of the stream were read, stanzas or not.
     pub(crate) fn read(&mut self, bytes: usize) {
-        self.bytes -= bytes as f64;
+        let cost = cost(bytes as u64, self.rates.bytes_per_second);
+        self.bytes.take(cost, self.at);
     }
 
     /// So many of the bytes that were read do not count.
     pub(crate) fn refund(&mut self, bytes: usize) {
-        self.bytes = (self.bytes + bytes as f64).min(self.rates.bytes_per_second as f64 * BURST);
+        let cost = cost(bytes as u64, self.rates.bytes_per_second);
+        self.bytes.refund(cost, self.at);
     }
 
     /// A stanza was read.
     pub(crate) fn took_stanza(&mut self) {
-        self.stanzas -= 1.0;
+        let cost = cost(1, self.rates.stanzas_per_second.into());
+        self.stanzas.take(cost, self.at);
     }
 
     /// When more may be read; `None`: now.
     pub(crate) fn waits_until(&mut self, now: Instant) -> Option<Instant> {
-        let (stanzas, bytes) = (
-            f64::from(self.rates.stanzas_per_second),
-            self.rates.bytes_per_second as f64,
-        );
-        if !self.is_bounded() {
-            return None;
-        }
-        let passed = now.saturating_duration_since(self.at).as_secs_f64();
         self.at = now;
-        let wait = |left: &mut f64, rate: f64| {
-            if rate == 0.0 {
-                return 0.0;
-            }
-            *left = (*left + passed * rate).min(rate * BURST);
-            (-*left / rate).max(0.0)
-        };
-        let wait = wait(&mut self.stanzas, stanzas).max(wait(&mut self.bytes, bytes));
-        (wait > 0.0).then(|| now + Duration::from_secs_f64(wait).max(LEAST))
+
+        let wait = |bucket: &TokenBucket| bucket.wait(Duration::ZERO, BURST, now);
+        let wait = wait(&self.stanzas).max(wait(&self.bytes));
+        (!wait.is_zero()).then(|| now + wait.max(LEAST))
     }
+}
+
+/// The time that it takes to earn `amount`. The rate 0 is no limit, so everything is free.
+fn cost(amount: u64, per_second: u64) -> Duration {
+    let nanos = amount.saturating_mul(1_000_000_000).checked_div(per_second);
+    Duration::from_nanos(nanos.unwrap_or(0))
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::observability::events::Event;
 use crate::runtime::admission::Source;
+use crate::runtime::token_bucket::TokenBucket;
 use clients::ClientRefusals;
 
 /// Records of bridges: as many as a cluster can have of them.
@@ -51,8 +52,8 @@ struct Tables {
 /// Bounds the lines in the log: [`BURST`] at once, then one each second.
 #[derive(Debug, Default)]
 struct Budget {
-    /// When the budget will be full again; milliseconds since 1970.
-    full_at: u64,
+    /// Its clock is the time since 1970.
+    lines: TokenBucket<Duration>,
     untold: u64,
 }
 
@@ -230,14 +231,16 @@ impl Tables {
 impl Budget {
     /// Takes a line from the budget, if there is one. Returns how many were left out since the last one.
     fn spend(&mut self, now: u64) -> Option<u64> {
-        let most = now + BURST * LINE_MS;
+        let (now, burst) = (Duration::from_millis(now), LINE * BURST);
+
         // If the clock was set back, the budget counts as spent, and fills again.
-        self.full_at = self.full_at.clamp(now, most);
-        if self.full_at + LINE_MS > most {
+        self.lines.limit_deficit(burst, now);
+        if !self.lines.wait(LINE, burst, now).is_zero() {
             self.untold += 1;
             return None;
         }
-        self.full_at += LINE_MS;
+
+        self.lines.take(LINE, now);
         Some(std::mem::take(&mut self.untold))
     }
 }
@@ -251,8 +254,9 @@ const fn is_power_of_ten(count: u64) -> bool {
 }
 
 /// Lines at once: enough if all bridges of a usual deployment have wrong secrets.
-const BURST: u64 = 20;
-const LINE_MS: u64 = 1_000;
+const BURST: u32 = 20;
+/// The time in which the budget earns a line.
+const LINE: Duration = Duration::from_secs(1);
 
 impl Record {
     fn status(&self) -> RefusalStatus {

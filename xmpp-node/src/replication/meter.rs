@@ -5,18 +5,18 @@
 //! cluster, in whichever module that happens.
 //!
 //! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
-//! - The measured cost is taken from the sender's token [bucket]. A sender whose bucket is empty is *throttled*.
+//! - The measured cost is taken from the sender's token bucket. A sender whose bucket is empty is *throttled*.
 //! - Throttled senders take turns in the slow [lane], which has a quarter of a thread.
 //! - Streams that parse or write large stanzas take turns too ([bulk]).
 //!
 //! Bounds: one [`Account`] for each local sender, and for each sender that was recently active.
 
 mod account;
-mod bucket;
 mod bulk;
 mod cost;
 mod distance;
 mod lane;
+mod rate;
 #[cfg(test)]
 mod tests;
 

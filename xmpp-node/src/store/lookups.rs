@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +24,7 @@ use xmpp_core::router::{self, Router, Session, SessionId, Traffic};
 
 use super::{QUERY_TIMEOUT, Store, pages};
 use crate::replication::meter::{Account, Cost, sender_of};
+use crate::runtime::token_bucket::TokenBucket;
 use crate::runtime::{lock, ticks};
 
 const WINDOW: u32 = 256 << 10;
@@ -42,8 +43,8 @@ struct Share {
     /// For the quick queries, and for those that may take long.
     places: [Semaphore; 2],
     window: Arc<Semaphore>,
-    /// When all answers so far are paid for.
-    paid_at: Mutex<Instant>,
+    /// The bytes that may be proposed.
+    bucket: Mutex<TokenBucket>,
 }
 
 /// Answers for ever.
@@ -51,7 +52,7 @@ pub(super) async fn run(store: &Store) {
     let share = Share {
         places: [SESSIONS; 2].map(Semaphore::new),
         window: Arc::new(Semaphore::new(WINDOW as usize)),
-        paid_at: Mutex::new(Instant::now()),
+        bucket: Mutex::new(TokenBucket::full(Instant::now())),
     };
     let mut asked = store.applied.lookups_begun();
     let (mut served, mut rounds) = (BTreeSet::new(), FuturesUnordered::new());
@@ -223,15 +224,20 @@ impl Share {
     /// Waits until an answer of so many bytes may be proposed.
     async fn take(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let now = Instant::now();
-        let at = {
-            let mut paid_at = self.paid_at.lock().unwrap_or_else(PoisonError::into_inner);
-            let at = now.max(*paid_at);
-            *paid_at = at + Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND);
-            at
+        let wait = {
+            // An answer waits for the earlier ones only, since it may be larger than a burst.
+            let mut bucket = lock(&self.bucket);
+            let wait = bucket.wait(Duration::ZERO, BURST, now);
+            bucket.take(
+                Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND),
+                now,
+            );
+            wait
         };
-        if at > now + BURST {
-            sleep_until(at - BURST).await;
+        if !wait.is_zero() {
+            sleep_until(now + wait).await;
         }
+
         let bytes = u32::try_from(bytes).map_or(WINDOW, |it| it.min(WINDOW));
         Arc::clone(&self.window)
             .acquire_many_owned(bytes)

@@ -16,6 +16,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::runtime::token_bucket::TokenBucket;
+
 /// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a millisecond or two later.
 const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
@@ -48,8 +50,8 @@ impl Add for Amount {
 /// See the module documentation.
 #[derive(Debug)]
 pub(super) struct Linger {
-    /// When the next chunk would be due if all had kept their spacing.
-    due: Instant,
+    /// Each chunk costs [`SPACING`].
+    bucket: TokenBucket,
     /// The amount in flight when the last entry was applied.
     expected: Amount,
 }
@@ -57,7 +59,7 @@ pub(super) struct Linger {
 impl Linger {
     pub(super) fn new(now: Instant) -> Self {
         Self {
-            due: now,
+            bucket: TokenBucket::full(now),
             expected: Amount::default(),
         }
     }
@@ -67,14 +69,16 @@ impl Linger {
         let Amount { chunks, bytes } = self.expected;
         let complete = gathered.chunks >= chunks || gathered.bytes >= bytes - bytes / 8;
         let until = since + WAIT;
-        (self.due > now + BURST && !complete && now < until).then_some(until)
+        let is_dense = self.bucket.deficit(now) > BURST;
+        (is_dense && !complete && now < until).then_some(until)
     }
 
     /// Records that an entry of this amount was proposed.
     pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
         let chunks = entry.chunks + entry.bytes / LIKE_A_CHUNK_BYTES;
         let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
-        self.due = (self.due.max(now) + taken).min(now + MAX_AHEAD);
+        self.bucket.take(taken, now);
+        self.bucket.limit_deficit(MAX_AHEAD, now);
     }
 
     /// Records that an entry was applied. In flight were that entry, later ones, and the waiting chunks.

@@ -9,9 +9,10 @@ use tokio::time::{Instant, sleep};
 use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, Stanza};
 
-use super::bucket::{Bucket, Rate};
 use super::cost::{Cost, Estimate, WIDE_WINDOW, WINDOW, is_for_server};
+use super::rate::Rate;
 use super::{Shared, lock};
+use crate::runtime::token_bucket::TokenBucket;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -30,7 +31,7 @@ pub(crate) struct Account {
 
 #[derive(Debug)]
 struct Usage {
-    bucket: Bucket,
+    bucket: TokenBucket,
     /// Recent CPU time. That of a guest is recorded at its origin.
     used: Duration,
 }
@@ -86,7 +87,7 @@ impl Account {
             query: OnceLock::new(),
             in_debt: AtomicBool::new(false),
             usage: Mutex::new(Usage {
-                bucket: Bucket(Instant::now()),
+                bucket: TokenBucket::full(Instant::now()),
                 used: Duration::ZERO,
             }),
         }
@@ -202,7 +203,7 @@ impl Account {
     pub(super) fn decay(&self, factor: f64, now: Instant) -> bool {
         let mut usage = lock(&self.usage);
         usage.used = usage.used.mul_f64(factor);
-        usage.used > NOTABLE || usage.bucket.0 > now
+        usage.used > NOTABLE || usage.bucket.full_at() > now
     }
 
     /// Returns whether the bucket is in debt afterwards.
@@ -214,8 +215,8 @@ impl Account {
         };
         let (mut usage, rate) = (lock(&self.usage), self.class.rate());
         usage.used += shown;
-        usage.bucket.charge(rate, work, now);
-        let in_debt = !usage.bucket.wait(rate, Duration::ZERO, now).is_zero();
+        rate.charge(&mut usage.bucket, work, now);
+        let in_debt = !rate.wait(&usage.bucket, Duration::ZERO, now).is_zero();
         self.in_debt.store(in_debt, Ordering::Relaxed);
         in_debt
     }
@@ -223,9 +224,8 @@ impl Account {
     /// How long it takes until the sender can afford a stanza.
     fn wait(&self, estimate: Estimate) -> Duration {
         let work = Duration::from_micros(estimate.micros.into());
-        let own = lock(&self.usage)
-            .bucket
-            .wait(self.class.rate(), work, Instant::now());
+        let bucket = lock(&self.usage).bucket;
+        let own = self.class.rate().wait(&bucket, work, Instant::now());
         self.origin
             .as_ref()
             .map_or(own, |it| own.max(it.wait(estimate)))

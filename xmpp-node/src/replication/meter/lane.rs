@@ -9,9 +9,10 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep};
 
-use super::bucket::{Bucket, Rate};
 use super::cost::WINDOW;
 use super::lock;
+use super::rate::Rate;
+use crate::runtime::token_bucket::TokenBucket;
 
 const RATE: Rate = Rate {
     one_in: 4,
@@ -26,7 +27,7 @@ pub(super) struct Lane {
     window: Arc<Semaphore>,
     /// Only the first of the guests waits among the users.
     guests: tokio::sync::Mutex<()>,
-    bucket: Mutex<Bucket>,
+    bucket: Mutex<TokenBucket>,
     /// When other nodes last used their lanes.
     others: Mutex<BTreeMap<u64, Instant>>,
 }
@@ -36,7 +37,7 @@ impl Lane {
         Self {
             window: Arc::new(Semaphore::new(WINDOW as usize)),
             guests: tokio::sync::Mutex::default(),
-            bucket: Mutex::new(Bucket(Instant::now())),
+            bucket: Mutex::new(TokenBucket::full(Instant::now())),
             others: Mutex::default(),
         }
     }
@@ -50,7 +51,7 @@ impl Lane {
         let permit = Arc::clone(&self.window)
             .acquire_many_owned(micros.min(WINDOW))
             .await;
-        let wait = lock(&self.bucket).wait(RATE, Duration::ZERO, Instant::now());
+        let wait = RATE.wait(&lock(&self.bucket), Duration::ZERO, Instant::now());
         if !wait.is_zero() {
             sleep(wait).await;
         }
@@ -63,7 +64,11 @@ impl Lane {
         others.retain(|_, at| now - *at < IN_USE);
         match other_node {
             Some(node) => drop(others.insert(node, now)),
-            None => lock(&self.bucket).charge(RATE, work * (1 + others.len() as u32), now),
+            None => RATE.charge(
+                &mut lock(&self.bucket),
+                work * (1 + others.len() as u32),
+                now,
+            ),
         }
     }
 }

@@ -1,0 +1,31 @@
+//! The rate at which a token bucket earns CPU time.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::runtime::token_bucket::TokenBucket;
+
+/// How a bucket fills.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Rate {
+    /// One second of work in so many seconds.
+    pub(super) one_in: u32,
+    /// The content of a full bucket.
+    pub(super) burst: Duration,
+    /// The maximum time that a debt lasts.
+    pub(super) max_debt: Duration,
+}
+
+impl Rate {
+    /// Pays for work that is done, so the bucket can be in debt afterwards.
+    pub(super) fn charge(self, bucket: &mut TokenBucket, work: Duration, now: Instant) {
+        bucket.take(work * self.one_in, now);
+        bucket.limit_deficit(self.burst * self.one_in + self.max_debt, now);
+    }
+
+    /// How long it takes until the bucket has earned this much work.
+    pub(super) fn wait(self, bucket: &TokenBucket, work: Duration, now: Instant) -> Duration {
+        bucket.wait(work * self.one_in, self.burst * self.one_in, now)
+    }
+}
