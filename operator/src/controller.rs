@@ -23,6 +23,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
+use xmpp_core::backoff;
 
 use crate::cluster::{Cluster, Settings};
 use crate::crd::{XmppCluster, XmppClusterStatus};
@@ -222,8 +223,8 @@ fn error_policy(
         failures: 0,
     });
     watched.failures = watched.failures.saturating_add(1);
-    let wait = CHANGING * 2_u32.saturating_pow(watched.failures.min(12));
-    Action::requeue(spread(wait.min(LONGEST)))
+    let wait = backoff::delay(CHANGING, LONGEST, watched.failures);
+    Action::requeue(spread(wait))
 }
 
 impl Context {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tokio::time::Instant;
+use xmpp_core::backoff;
 
 use crate::api::{Object, difference, hash};
 use crate::cluster::Cluster;
@@ -89,7 +90,7 @@ impl Writes {
 fn pause(tries: u32) -> Duration {
     match tries {
         0..MANY => Duration::ZERO,
-        _ => Duration::from_secs(2_u64.saturating_pow(tries)).min(LONGEST),
+        _ => backoff::delay(Duration::from_secs(1), LONGEST, tries),
     }
 }
 

@@ -6,6 +6,8 @@
 
 use std::time::{Duration, Instant};
 
+use xmpp_core::backoff;
+
 /// The waits since the last stable stream.
 #[derive(Debug)]
 pub(crate) struct Backoff {
@@ -43,10 +45,8 @@ impl Backoff {
 
     /// Records a failed round and returns the wait before the next.
     pub(crate) fn wait(&mut self) -> Duration {
-        let doubled = self.first.saturating_mul(1 << self.failures.min(16));
+        let half = backoff::delay(self.first, self.longest, self.failures) / 2;
         self.failures = self.failures.saturating_add(1);
-        let longest = doubled.min(self.longest);
-        let half = longest / 2;
         half + half.mul_f64(fastrand::f64())
     }
 }

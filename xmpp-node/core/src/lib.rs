@@ -21,6 +21,7 @@
 //! | [`scram`] | how a client proves that it knows its password (RFC 5802) |
 //! | [`hashed_token`] | how a client proves that it has a token (XEP-0484) |
 //! | [`user_agent`] | how a client describes its device (XEP-0388) |
+//! | [`backoff`] | the delays between retries |
 //! | [`srv`] | the order in which the targets of a service are tried (RFC 2782) |
 //! | [`stream`] | one state machine for each kind of stream |
 //! | [`router`] | the kernel of the replicated state machine: sessions, queues, ledger and quotas |
@@ -54,6 +55,7 @@ pub mod scram;
 pub mod hashed_token;
 pub mod user_agent;
 
+pub mod backoff;
 pub mod srv;
 
 pub mod stream;

@@ -39,9 +39,11 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_web::backoff::{Expires, Table, delay};
+use xmpp_core::backoff;
+use xmpp_web::expiring::{Expires, Table};
 
 use crate::runtime::admission::Source;
+use crate::runtime::token_bucket::TokenBucket;
 
 /// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds, besides a TLS
 /// handshake.
@@ -62,14 +64,21 @@ pub struct Policy {
     pub longest: Duration,
 }
 
+impl Policy {
+    /// How long it takes until a bucket that holds `limit` failures admits another one.
+    fn wait(&self, bucket: &TokenBucket, limit: u32, now: Instant) -> Duration {
+        bucket.wait(self.first, self.first.saturating_mul(limit.max(1)), now)
+    }
+}
+
 /// See the module documentation.
 #[derive(Debug)]
 pub struct Throttle {
     policy: Policy,
     hasher: RandomState,
     pairs: Table<Failures, ENTRIES>,
-    sources: Table<Bucket, ENTRIES>,
-    names: Table<Bucket, ENTRIES>,
+    sources: Table<TokenBucket, ENTRIES>,
+    names: Table<TokenBucket, ENTRIES>,
     proved: Table<Proved, ENTRIES>,
 }
 
@@ -98,7 +107,7 @@ impl Throttle {
         });
         let neighbours = match self.sources.get(self.hasher.hash_one(source)) {
             Some(bucket) if self.proved.get(pair).is_none() => {
-                bucket.wait(self.policy.per_source, self.policy.first, now)
+                self.policy.wait(bucket, self.policy.per_source, now)
             }
             _ => Duration::ZERO,
         };
@@ -129,9 +138,12 @@ impl Throttle {
             self.hasher.hash_one(name),
         );
         let known = self.proved.get(pair).is_some();
-        let bucket = self.names.entry(name, Bucket(now));
-        let hot = !bucket.wait(self.policy.per_name, first, now).is_zero();
-        bucket.add(first, now);
+        let bucket = self.names.entry(name, TokenBucket::full(now));
+        let hot = !self
+            .policy
+            .wait(bucket, self.policy.per_name, now)
+            .is_zero();
+        bucket.take(first, now);
 
         let failures = self.pairs.entry(pair, Failures::none(now, longest));
         if failures.forgotten <= now {
@@ -140,12 +152,13 @@ impl Throttle {
         failures.count = failures.count.saturating_add(1);
         failures.forgotten = now + longest * 2;
         let free = if hot && !known { 0 } else { allowed - 1 };
-        if let Some(wait) = delay(failures.count, free + 1, first, longest) {
+        if let Some(doublings) = failures.count.checked_sub(free + 1) {
+            let wait = backoff::delay(first, longest, doublings);
             failures.until = now + if known { first } else { wait };
         }
         if failures.count <= allowed {
-            let bucket = self.sources.entry(source, Bucket(now));
-            bucket.add(first, now);
+            let bucket = self.sources.entry(source, TokenBucket::full(now));
+            bucket.take(first, now);
         }
     }
 
@@ -174,22 +187,6 @@ impl Failures {
     }
 }
 
-/// Failures that are forgotten one by one: the time at which none is left.
-#[derive(Debug)]
-struct Bucket(Instant);
-
-impl Bucket {
-    fn add(&mut self, each: Duration, now: Instant) {
-        self.0 = self.0.max(now) + each;
-    }
-
-    /// How long until fewer than `most` are left.
-    fn wait(&self, most: u32, each: Duration, now: Instant) -> Duration {
-        let room = each.saturating_mul(most.saturating_sub(1));
-        self.0.saturating_duration_since(now).saturating_sub(room)
-    }
-}
-
 /// When a name was last proved from a source.
 #[derive(Debug)]
 struct Proved(Instant);
@@ -200,9 +197,9 @@ impl Expires for Failures {
     }
 }
 
-impl Expires for Bucket {
+impl Expires for TokenBucket {
     fn expires(&self) -> impl Ord {
-        self.0
+        self.full_at()
     }
 }
 

@@ -6,7 +6,7 @@
 //! | [`server`], `places` | a bounded HTTP/1.1 server, which the admin API uses too |
 //! | [`certificate`] | TLS with certificate files that are reloaded, or a self-signed certificate for loopback |
 //! | [`passwords`], `throttle`, `sessions` | the users who may log in, delays after failures, the logged-in users |
-//! | [`backoff`] | the table of failed log-ins and the back-off, which a node also uses for streams |
+//! | [`expiring`] | the bounded table of failed log-ins, which a node also uses for streams |
 //! | [`site`] | log-in, access control, form tokens, security headers |
 //! | [`page`], [`live`] | the frame of a page, and updates of open pages |
 //! | [`log`], [`logs`] | the last lines of the process's log, and their page |
@@ -18,8 +18,8 @@
 //! 64 connections for each listener and 64 KiB for the body of a request. The other bounds are in the headers of
 //! [`server`], [`passwords`], `throttle`, `sessions` and [`log`].
 
-pub mod backoff;
 pub mod certificate;
+pub mod expiring;
 pub mod live;
 pub mod log;
 pub mod logs;

@@ -13,7 +13,9 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::{Duration, Instant};
 
-use crate::backoff::{Expires, Table, delay};
+use xmpp_core::backoff;
+
+use crate::expiring::{Expires, Table};
 
 /// The failures of all sources.
 #[derive(Debug, Default)]
@@ -109,7 +111,8 @@ impl Throttle {
 }
 
 fn wait(failures: u32, free: u32) -> Duration {
-    delay(failures, free, FIRST, LONGEST).unwrap_or_default()
+    let doublings = failures.checked_sub(free);
+    doublings.map_or(Duration::ZERO, |it| backoff::delay(FIRST, LONGEST, it))
 }
 
 /// More than the addresses of all administrators.

@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Map, Value};
 use tokio::time::sleep;
+use xmpp_core::backoff;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport};
@@ -71,15 +72,15 @@ impl Directory {
 
     /// Fetches the keys now, and keeps them current. Never returns.
     pub(super) async fn refresh_keys(&self, oidc: &Oidc) {
-        let mut retry = MIN_RETRY;
+        let mut failures = 0;
         loop {
             let fault = oidc.issuer.fetch().await.err();
             self.note(fault.as_ref());
             if fault.is_some() {
-                sleep(retry).await;
-                retry = (retry * 2).min(MAX_RETRY);
+                sleep(backoff::delay(MIN_RETRY, MAX_RETRY, failures)).await;
+                failures = failures.saturating_add(1);
             } else {
-                retry = MIN_RETRY;
+                failures = 0;
                 sleep(REFRESH).await;
             }
         }

@@ -1,5 +1,8 @@
 //! Decides what the leader does next for a name, and when. Times are Unix milliseconds.
 
+use std::time::Duration;
+
+use xmpp_core::backoff;
 use xmpp_core::modules::acme::{Certificate, Failure, Record};
 
 const SECOND: u64 = 1000;
@@ -97,9 +100,11 @@ const fn lifetime(certificate: &Certificate) -> u64 {
 ///
 /// Let's Encrypt allows five failed validations for a name in an hour. The pauses of 2, 8, 32 and 128 minutes make at most four.
 pub(super) fn begin(record: &mut Record, now: u64) {
-    let pause = (2 * MINUTE) << (2 * record.attempts.min(4));
+    let (first, longest) = (Duration::from_mins(2), Duration::from_hours(6));
+    let pause = backoff::delay(first, longest, record.attempts.saturating_mul(2));
+
     record.attempts = record.attempts.saturating_add(1);
-    record.retry_at = now + pause.min(6 * HOUR);
+    record.retry_at = now + pause.as_secs() * SECOND;
 }
 
 /// Notes a failure. One before [`begin`] has cost the CA nothing, so it is retried within ten minutes.

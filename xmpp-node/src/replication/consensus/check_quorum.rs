@@ -16,6 +16,7 @@ use std::time::Duration;
 use openraft::raft::VoteRequest;
 use tokio::time::Instant;
 use tracing::warn;
+use xmpp_core::backoff;
 use xmpp_node_api::status::NodeRole;
 
 use super::progress::Lasting;
@@ -70,7 +71,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership();
     let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
     let mut before = (0, 0);
-    let (mut pause, mut next) = (MIN_PAUSE, Instant::now());
+    let (mut doublings, mut next) = (0_u32, Instant::now());
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
         tokio::select! {
@@ -102,11 +103,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         match troubles.remedy(&consensus.times()) {
             Some(Remedy::StepDown(reason)) => consensus.step_down(reason).await,
             Some(Remedy::HandOver(reason)) if now >= next && consensus.is_dispensable() => {
-                pause = match now < next + MAX_PAUSE {
-                    true => (2 * pause).min(MAX_PAUSE),
-                    false => MIN_PAUSE,
+                doublings = match now < next + MAX_PAUSE {
+                    true => doublings.saturating_add(1),
+                    false => 0,
                 };
-                next = now + pause;
+                next = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, doublings);
                 consensus.hand_over(reason).await;
             }
             Some(Remedy::HandOver(_)) | None => {}

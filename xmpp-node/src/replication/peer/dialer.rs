@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use xmpp_core::backoff;
 
 use super::Settings;
 use super::client::ClientSide;
@@ -212,7 +213,7 @@ pub(super) async fn keep_connected(
 struct Pause {
     first: Duration,
     most: Duration,
-    next: Duration,
+    failures: u32,
     random: fastrand::Rng,
 }
 
@@ -222,18 +223,18 @@ impl Pause {
         Self {
             first,
             most,
-            next: first,
+            failures: 0,
             random: fastrand::Rng::with_seed(seed),
         }
     }
 
     fn reset(&mut self) {
-        self.next = self.first;
+        self.failures = 0;
     }
 
     fn next(&mut self) -> Duration {
-        let whole = self.next;
-        self.next = (whole * 2).min(self.most);
+        let whole = backoff::delay(self.first, self.most, self.failures);
+        self.failures = self.failures.saturating_add(1);
         whole - (whole / 2).mul_f64(self.random.f64())
     }
 }

@@ -14,6 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use xmpp_core::backoff;
 use xmpp_web::log::Repeats;
 
 use super::connection::{Opened, Shared, drive};
@@ -45,7 +46,7 @@ impl Server {
     /// Accepts until `stop`.
     pub(super) async fn run(self, listener: TcpListener) {
         let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
-        let mut pause = MIN_ACCEPT_PAUSE;
+        let mut doublings = 0;
         let mut failures = Repeats::default();
         loop {
             let place = tokio::select! {
@@ -59,13 +60,14 @@ impl Server {
             };
             match accepted {
                 Ok((tcp, from)) => {
-                    pause = MIN_ACCEPT_PAUSE;
+                    doublings = 0;
                     self.registry.dialled.store(true, Ordering::Relaxed);
                     self.tasks
                         .spawn(self.clone().serve(tcp, from.ip().to_canonical(), place));
                 }
                 Err(error) => {
                     // Mostly a lack of file descriptors, which passes.
+                    let pause = backoff::delay(MIN_ACCEPT_PAUSE, MAX_ACCEPT_PAUSE, doublings);
                     if let Some(unsaid) = failures.tell() {
                         tracing::warn!(%error, ?pause, unsaid, "cannot accept a peer connection");
                     }
@@ -73,7 +75,7 @@ impl Server {
                         () = sleep(pause) => {}
                         () = self.stop.cancelled() => return,
                     }
-                    pause = (pause * 2).min(MAX_ACCEPT_PAUSE);
+                    doublings = doublings.saturating_add(1);
                 }
             }
         }

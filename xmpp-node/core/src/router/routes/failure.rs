@@ -11,13 +11,17 @@
 //! Another node makes the second attempt, so one node without a way out bounces nothing. A server that confirms nothing may get a
 //! duplicate on each link. Such a link lasts at least 30 s, so there are at most three.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::{HOUR, MINUTE, REMEMBERED, Route, SECOND};
+use crate::backoff;
 use crate::error::StanzaCondition;
 
-/// The maximum back-off.
-const MAX_BACKOFF: u64 = 30 * SECOND;
+/// The back-off after the second failure. The first one is retried at once.
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// After a longer pause, a failure begins a new series. So an outage of this cluster does not count as one of the remote server.
 const PAUSE: u64 = 5 * MINUTE;
 /// The maximum length of [`LinkFailure::detail`].
@@ -165,7 +169,7 @@ impl Route {
         }
         let backoff = match attempts {
             1 => 0,
-            _ => MAX_BACKOFF.min(SECOND << (attempts - 2).min(8)),
+            _ => backoff::delay(MIN_BACKOFF, MAX_BACKOFF, attempts - 2).as_secs() * SECOND,
         };
         let end = (0..=DETAIL_BYTES).rfind(|it| detail.is_char_boundary(*it));
         self.failure = Some(LinkFailure {

@@ -13,9 +13,10 @@ use std::time::Duration;
 
 use ring::digest::{Digest, SHA256, digest};
 use subtle::ConstantTimeEq as _;
+use xmpp_core::backoff;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::time::Timestamp;
-use xmpp_web::backoff::{Expires, Table, delay};
+use xmpp_web::expiring::{Expires, Table};
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -91,7 +92,8 @@ impl Register {
         let (source, now_ms) = (self.hasher.hash_one(from), now.unix_ms());
         if let Some(wrong) = self.wrong.get(source) {
             let passed = Duration::from_millis(now_ms.abs_diff(wrong.last_ms));
-            let wait = delay(wrong.count, FREE_ATTEMPTS, FIRST_WAIT, MAX_WAIT);
+            let doublings = wrong.count.checked_sub(FREE_ATTEMPTS);
+            let wait = doublings.map(|it| backoff::delay(FIRST_WAIT, MAX_WAIT, it));
             if let Some(wait) = wait.filter(|wait| passed < *wait) {
                 let seconds = wait.as_secs() - passed.as_secs();
                 return Err(InvitationError::Throttled { seconds });

@@ -1,8 +1,7 @@
-//! The bounded table of failed log-ins, and the exponential back-off. The throttles of streams and of web pages build
-//! their policies on both.
+//! The bounded table of failed log-ins. The throttles of streams and of web pages build their
+//! policies on it.
 
 use std::collections::HashMap;
-use std::time::Duration;
 
 /// At most `CAPACITY` entries by 64-bit keyed hashes, so that long names need no more memory.
 #[derive(Debug)]
@@ -53,16 +52,4 @@ impl<E: Expires, const CAPACITY: usize> Table<E, CAPACITY> {
         }
         self.0.entry(key).or_insert(new)
     }
-}
-
-/// The delay after so many failures: none below `threshold`, then `first`, which doubles up to `longest`.
-#[must_use]
-pub fn delay(
-    failures: u32,
-    threshold: u32,
-    first: Duration,
-    longest: Duration,
-) -> Option<Duration> {
-    let doublings = failures.checked_sub(threshold)?;
-    Some(first.saturating_mul(1 << doublings.min(20)).min(longest))
 }
