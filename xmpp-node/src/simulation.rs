@@ -97,8 +97,9 @@ use crate::node::Node;
 use network::Network;
 use ways::Distances;
 
-/// The number of seeds that always run.
-const SEEDS: u64 = 6;
+/// The number of seeds that always run. They include each seed that finds a planted fault; see the
+/// module documentation.
+const SEEDS: u64 = 8;
 /// The same for silent faults, whose seeds take longer.
 const SILENT_SEEDS: u64 = 3;
 
