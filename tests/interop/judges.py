@@ -89,7 +89,7 @@ JUDGES = {
 
 HEAD = """# Third-party software
 
-`make interop` tests this software against a three-node cluster, and generates this page only if all tests pass.
+`make interop` tests this software against real nodes, and generates this page only if all tests pass.
 In a failover test, the node that the program is connected to is killed. Expected failures of Smack's own tests are explained in
 [tests/interop/smack/expected.txt](../../tests/interop/smack/expected.txt).
 
