@@ -21,7 +21,7 @@ use super::home::node_file::NodeFile;
 use super::setup::success;
 use super::target::Target;
 use super::user::is_unknown;
-use super::{Answer, Failure, Output, managed, room};
+use super::{Answer, Failure, Output, kept, managed, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
@@ -69,7 +69,7 @@ impl ChatCommand {
                 "run `xmpp chat enable` with the same options",
             ));
         }
-        let (wanted, text) = match options {
+        let (wanted, kept, text) = match options {
             Some(options) => {
                 let (upload, yes) = (last_upload(&client, &before).await?, options.yes);
                 let restored = match options::is_off(&before) {
@@ -95,14 +95,19 @@ impl ChatCommand {
                     in_scripts: InScripts::Proceeds,
                 };
                 erasure.confirm(&client, yes || is_invalid).await?;
-                (wanted, "Success: updated the chat services\n")
+
+                let returned = wanted.upload.as_ref().filter(|_| before.upload.is_none());
+                let kept = returned.and_then(|it| options.kept(it));
+                (wanted, kept, "Success: updated the chat services\n")
             }
             None => (
                 options::all_off(&before),
+                None,
                 "Success: disabled chat; settings and stored data are kept\n",
             ),
         };
         client.call(&Request::SetChat(Box::new(wanted))).await?;
+        kept::warn(kept);
         show(&client, text, output).await
     }
 }

@@ -20,6 +20,7 @@ use self::directory::DirectoryOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
 use super::confirm::{self, Erasure, InScripts};
+use super::kept;
 use super::setup::FirstDomain;
 use super::target::Target;
 use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
@@ -166,8 +167,11 @@ impl Further {
                     format!("change it with `xmpp domain set {name}`"),
                 ));
             }
-            Self::Add(change) => change.checked(client, None).await?,
-            Self::Set(change) => change.checked(client, Some(known(&change.domain)?)).await?,
+            Self::Add(change) => return change.execute(client, None, output).await,
+            Self::Set(change) => {
+                let before = known(&change.domain)?;
+                return change.execute(client, Some(before), output).await;
+            }
             Self::Remove { domain, users, yes } => {
                 let text = match known(&domain)?.first {
                     true => format!("reset {domain} to the settings in the configuration files"),
@@ -212,11 +216,12 @@ impl Further {
 }
 
 impl Change {
-    async fn checked(
+    async fn execute(
         &self,
         client: &AdminClient,
         before: Option<&DomainStatus>,
-    ) -> Result<(Request, String), Failure> {
+        output: Output,
+    ) -> Result<Answer, Failure> {
         let is_partial = before.is_some_and(|it| {
             (it.tokens.is_some() && self.tokens.is_named())
                 || (it.directory.is_some() && self.directory.is_named())
@@ -230,13 +235,25 @@ impl Change {
                 "Nodes older than 0.4.0 reset all token or directory settings that you omit";
             confirm::reset_of_settings(warning, false)?;
         }
+
         let (request, text) = self.request(before, &current.unwrap_or_default())?;
+        let mut kept = Vec::new();
         if let Request::PutDomain { domain, .. } = &request {
             self.directory
                 .check(client, &domain.name, domain.directory.as_ref())
                 .await?;
+            kept.extend(domain.tokens.iter().filter_map(|it| self.tokens.kept(it)));
+            kept.extend(
+                domain
+                    .directory
+                    .iter()
+                    .flat_map(|it| self.directory.kept(it)),
+            );
         }
-        Ok((request, text))
+
+        let answer = done(client, output, &request, &text).await?;
+        kept::warn(kept);
+        Ok(answer)
     }
 
     /// The request for a new domain or for an existing one, and what to say after it.

@@ -41,6 +41,7 @@ mod host;
 mod import;
 mod jitsi;
 mod join;
+mod kept;
 mod level;
 mod man;
 mod managed;

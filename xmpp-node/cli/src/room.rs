@@ -15,6 +15,7 @@ use self::change::Change;
 use self::service::ServiceCommand;
 pub(super) use self::service::pending_erasures;
 use super::confirm::{Erasure, InScripts};
+use super::kept::{self, Kept};
 use super::terminal::inline;
 use super::user::{is_unknown, newer};
 use super::{Answer, Failure, Output, done, managed, typed_name};
@@ -127,12 +128,16 @@ impl RoomCommand {
                     true => present,
                     false => named,
                 };
+                let owners = list_after("owners", owner.clone(), owners);
+                let kept = Kept::owners(&owner, &owners);
                 let request = Request::ServeRooms {
                     domain,
                     creators: list_after("creators", creator, creators),
-                    owners: list_after("owners", owner, owners),
+                    owners,
                 };
                 client.call(&request).await?;
+                kept::warn(kept);
+
                 let rooms = list(client).await?;
                 Answer::of(output, &rooms, || {
                     let domain = rooms.domain.as_deref().unwrap_or_default();

@@ -14,6 +14,7 @@ use xmpp_node_client::text::store_text;
 
 use super::chat::require_level;
 use super::confirm::current_settings;
+use super::kept::{self, Kept};
 use super::user::newer;
 use super::{Answer, Failure, Output, managed, prompt};
 
@@ -130,14 +131,15 @@ impl Move {
             None if self.no_ca || postgresql.is_none() => None,
             None => current_settings(client, None)
                 .await?
-                .and_then(|it| it.store_ca)
-                .inspect(|_| {
-                    xmpp_node_client::progress::say(
-                        "The current CA is kept; --ca-file replaces it, and --no-ca removes it\n",
-                    );
-                }),
+                .and_then(|it| it.store_ca),
         };
+        let kept = (ca.is_some() && self.ca_file.is_none()).then(|| {
+            let effect = "the previous CA is still trusted for the PostgreSQL server";
+            Kept::new(effect, "--no-ca")
+        });
         client.call(&Request::MoveStore { postgresql, ca }).await?;
+        kept::warn(kept);
+
         let (mut told, began) = (String::new(), Instant::now());
         loop {
             let status = client.status().await?;

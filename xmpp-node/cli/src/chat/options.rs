@@ -6,6 +6,7 @@ use bytesize::ByteSize;
 use clap::{Args, ValueEnum};
 use xmpp_node_api::admin::{Chat, Upload, UploadBucket};
 
+use crate::kept::Kept;
 use crate::{Failure, prompt};
 
 #[derive(Debug, Args)]
@@ -93,7 +94,7 @@ struct Setting<T>(Option<T>);
 impl Options {
     /// The settings that follow `before`: all services if none was on, and what the options name. `upload` has the settings of
     /// uploads, also if these are disabled.
-    pub(super) fn applied_to(self, before: Chat, upload: Option<Upload>) -> Result<Chat, Failure> {
+    pub(super) fn applied_to(&self, before: Chat, upload: Option<Upload>) -> Result<Chat, Failure> {
         if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
             let name = both.to_possible_value().unwrap_or_default();
             return Err(Failure::Usage(format!(
@@ -135,12 +136,26 @@ impl Options {
         };
         Ok(chat)
     }
+
+    /// What is risky about the `upload` settings that these options bring back after uploads were disabled.
+    pub(super) fn kept(&self, upload: &Upload) -> Option<Kept> {
+        if self.files == Files::default() && !self.with.contains(&Service::Upload) {
+            return Some(Kept::new(
+                "users can upload files again",
+                "--without upload",
+            ));
+        }
+
+        let bucket = upload.bucket.as_ref()?;
+        let effect = format!("files are stored in the S3 bucket {} again", bucket.name);
+        (self.files.bucket.is_none()).then(|| Kept::new(effect, "--no-bucket"))
+    }
 }
 
 impl Files {
-    fn applied_to(self, before: Upload) -> Result<Upload, Failure> {
+    fn applied_to(&self, before: Upload) -> Result<Upload, Failure> {
         let bucket = self.bucket_after(before.bucket)?;
-        let url = self.upload_url.unwrap_or(before.url);
+        let url = self.upload_url.clone().unwrap_or(before.url);
         if url.is_empty() {
             return Err(Failure::Usage(
                 "file uploads need --upload-url, such as https://chat.example.test:5443".to_owned(),

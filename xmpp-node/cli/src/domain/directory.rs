@@ -9,6 +9,7 @@ use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc, Secret, TryDire
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{say, step};
 
+use crate::kept::Kept;
 use crate::terminal::inline;
 use crate::{Failure, prompt};
 
@@ -19,7 +20,8 @@ pub(crate) const GROUPS: [&str; 4] = ["directory", "LdapOptions", "OidcOptions",
 #[derive(Debug, Default, PartialEq, Args)]
 #[command(next_help_heading = "Directory")]
 #[command(group(ArgGroup::new("directory").multiple(true).args([
-    "ldap_url", "oidc_issuer", "hook_url", "login_groups", "shared_groups", "directory_ca_file",
+    "ldap_url", "oidc_issuer", "hook_url", "login_groups", "shared_groups", "no_shared_groups",
+    "directory_ca_file", "no_directory_ca",
 ])))]
 pub(crate) struct DirectoryOptions {
     #[command(flatten)]
@@ -37,9 +39,15 @@ pub(crate) struct DirectoryOptions {
     /// groups claim of OpenID Connect tokens, or `*`.
     #[arg(long, value_name = "GROUPS")]
     shared_groups: Vec<String>,
+    /// Stop sharing the groups of the directory.
+    #[arg(long, conflicts_with = "shared_groups")]
+    no_shared_groups: bool,
     /// PEM file with the CA of the directory server [default: each node's system trust store].
     #[arg(long, value_name = "FILE")]
     directory_ca_file: Option<PathBuf>,
+    /// Remove the CA of the directory server, and use each node's system trust store instead.
+    #[arg(long, conflicts_with = "directory_ca_file")]
+    no_directory_ca: bool,
     /// Save the directory settings without testing them.
     #[arg(long)]
     no_directory_check: bool,
@@ -161,8 +169,32 @@ impl DirectoryOptions {
         };
         if let Some(file) = &self.directory_ca_file {
             *ca = Some(prompt::read_text(file)?.to_string());
+        } else if self.no_directory_ca {
+            *ca = None;
         }
         Ok(Some(directory))
+    }
+
+    /// What is risky about the `directory` that results from these options, and was not named.
+    pub(crate) fn kept(&self, directory: &Directory) -> Vec<Kept> {
+        if !self.is_named() {
+            return Vec::new();
+        }
+
+        let (mut kept, ca, shares_groups) = match directory {
+            Directory::Ldap(it) => (self.ldap.kept(it), &it.ca, it.shared_groups.is_some()),
+            Directory::Oidc(it) => (Vec::new(), &it.ca, !it.shared_groups.is_empty()),
+            Directory::Hook(it) => (Vec::new(), &it.ca, false),
+        };
+        if ca.is_some() && self.directory_ca_file.is_none() {
+            let effect = "the previous CA is still trusted for the directory server";
+            kept.push(Kept::new(effect, "--no-directory-ca"));
+        }
+        if shares_groups && self.shared_groups.is_empty() {
+            let effect = "members of the shared groups still see each other's presence";
+            kept.push(Kept::new(effect, "--no-shared-groups"));
+        }
+        kept
     }
 
     /// The defaults of the kind of directory whose options are named.
@@ -198,6 +230,9 @@ impl DirectoryOptions {
         set(&mut ldap.group_base, given.ldap_group_base.clone());
         set(&mut ldap.login_groups, any_of(&self.login_groups));
         set(&mut ldap.shared_groups, any_of(&self.shared_groups));
+        if self.no_shared_groups {
+            ldap.shared_groups = None;
+        }
         set(&mut ldap.sync_seconds, given.ldap_sync_seconds);
         ldap.tls = match given.ldap_tls {
             None => ldap.tls,
@@ -231,6 +266,9 @@ impl DirectoryOptions {
         set_list(&mut oidc.audiences, &given.oidc_audience);
         set_list(&mut oidc.login_groups, &self.login_groups);
         set_list(&mut oidc.shared_groups, &self.shared_groups);
+        if self.no_shared_groups {
+            oidc.shared_groups.clear();
+        }
         set_list(&mut oidc.name_domains, &given.oidc_name_domain);
         set(
             &mut oidc.clear_groups_without_claim,
@@ -301,6 +339,30 @@ impl DirectoryOptions {
                 ),
             ))
         })
+    }
+}
+
+impl LdapOptions {
+    fn kept(&self, ldap: &Ldap) -> Vec<Kept> {
+        let tls = match ldap.tls {
+            LdapTls::Verified => None,
+            LdapTls::Unverified => Some("the certificate of the LDAP server is still not verified"),
+            LdapTls::Off => Some("passwords are still sent to the LDAP server unencrypted"),
+        };
+        let tls = tls.filter(|_| self.ldap_tls.is_none());
+        let tls = tls.map(|effect| Kept::new(effect, "--ldap-tls verified"));
+
+        // Only the synchronization ends the sessions of users whom the directory has removed.
+        let usual = Ldap::default().sync_seconds;
+        let sync = match ldap.sync_seconds {
+            0 => Some("users are still not synchronized with LDAP".to_owned()),
+            seconds => (seconds > usual)
+                .then(|| format!("users are still synchronized with LDAP only every {seconds} s")),
+        };
+        let sync = sync.filter(|_| self.ldap_sync_seconds.is_none());
+        let sync = sync.map(|effect| Kept::new(effect, format!("--ldap-sync-seconds {usual}")));
+
+        tls.into_iter().chain(sync).collect()
     }
 }
 

@@ -6,6 +6,7 @@ use clap::{ArgGroup, Args};
 use xmpp_files::text;
 use xmpp_node_api::admin::{Secret, TokenKeys, Tokens};
 
+use crate::kept::Kept;
 use crate::{Failure, prompt};
 
 /// Each option changes only its own setting.
@@ -105,6 +106,13 @@ impl TokenOptions {
             room_optional: self.room_optional
                 || (!self.room_required && current.is_some_and(|it| it.room_optional)),
         }))
+    }
+
+    /// What is risky about the `tokens` that result from these options, and was not named.
+    pub(crate) fn kept(&self, tokens: &Tokens) -> Option<Kept> {
+        let effect = "tokens without a `room` claim are still valid for all rooms";
+        (self.is_named() && tokens.room_optional && !self.room_optional)
+            .then(|| Kept::new(effect, "--room-required"))
     }
 }
 

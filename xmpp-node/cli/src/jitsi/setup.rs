@@ -1,5 +1,6 @@
 //! `xmpp jitsi setup` makes the domains, room services and accounts of Jitsi Meet with one request.
 
+mod kept;
 mod options;
 
 use std::collections::BTreeMap;
@@ -50,6 +51,10 @@ pub(crate) struct Setup {
     /// Comma-separated features to disable, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
+    /// Comma-separated settings to remove, which only --env can add: admins (the owners of all rooms), accounts (all but
+    /// those of jicofo and the videobridges), and empty-token (login without a token).
+    #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = ["admins", "accounts", "empty-token"], conflicts_with = "env")]
+    clear: Vec<String>,
     /// Reset all omitted settings to their defaults. Without this option, a setup with --domain keeps their current
     /// values.
     #[arg(long)]
@@ -95,7 +100,8 @@ impl Setup {
             managed::refuse("spec.jitsi")?;
         }
         let current = self.current(target).await?;
-        let replaces = self.env.is_none() && current.is_none();
+        let merges = current.is_some();
+        let replaces = self.env.is_none() && !merges;
         let (mut jitsi, report) = match &self.env {
             Some(file) => from_file(file).map(|(jitsi, report)| (jitsi, Some(report)))?,
             None => (self.named(current)?, None),
@@ -106,6 +112,10 @@ impl Setup {
         let directory = match &jitsi.login {
             JitsiLogin::Directory(it) => Some(it.clone()),
             _ => None,
+        };
+        let mut kept = match merges {
+            true => self.kept(&jitsi),
+            false => Vec::new(),
         };
         let request = Request::SetJitsi(Box::new(jitsi));
         if let Some(fault) = request.fault() {
@@ -127,7 +137,12 @@ impl Setup {
             client.call(&request).await?;
             outcome.applied = true;
             outcome.missing = proxy::missing(&status).await;
+            if merges && directory.is_some() {
+                kept.extend(self.kept_passwords(&status));
+            }
         }
+        crate::kept::warn(kept);
+
         let answer = Answer::of(output, &outcome, || {
             outcome.settings(output) + &outcome.verdict(has_users)
         })?;

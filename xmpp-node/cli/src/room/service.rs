@@ -11,6 +11,7 @@ use xmpp_node_client::nearest::instead;
 use super::change::Settings;
 use super::{consent, list};
 use crate::confirm::{Erasure, InScripts, current_settings};
+use crate::kept::{self, Kept};
 use crate::{Answer, Failure, Output, done, erasure, managed, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -94,7 +95,7 @@ impl ServiceCommand {
                 Failure::refused(format!("room service {domain} does not exist"), fix)
             })
         };
-        let service = match self {
+        let (service, kept) = match self {
             Self::List => {
                 let mut text: String = all.iter().map(|it| render(it, &rooms)).collect();
                 text += &pending_erasures(client).await?;
@@ -120,7 +121,15 @@ impl ServiceCommand {
             }
             Self::Add(rules) => {
                 let suspended = current(client, &rooms, Some(&rules.domain)).await?;
-                rules.applied(suspended.unwrap_or_default())?
+                let (named, is_unlocked) = (rules.owner.clone(), rules.unlocked);
+                let service = rules.applied(suspended.unwrap_or_default())?;
+
+                let unlocked = (service.unlocked && is_unlocked.is_none()).then(|| {
+                    let effect = "users can still enter new rooms before these are configured";
+                    Kept::new(effect, "--unlocked=false")
+                });
+                let owners = Kept::owners(&named, &service.owners);
+                (service, owners.into_iter().chain(unlocked).collect())
             }
             Self::Set { rules, yes } => {
                 let before = known(&rules.domain)?;
@@ -136,7 +145,7 @@ impl ServiceCommand {
                     in_scripts: InScripts::Proceeds,
                 };
                 erasure.confirm(client, yes).await?;
-                after
+                (after, Vec::new())
             }
             Self::Remove { domain, yes } => {
                 let service = known(&domain)?;
@@ -166,13 +175,10 @@ impl ServiceCommand {
             service.domain,
             render(&service, &rooms).trim_end()
         );
-        done(
-            client,
-            output,
-            &Request::PutRoomService(Box::new(service)),
-            &text,
-        )
-        .await
+        let request = Request::PutRoomService(Box::new(service));
+        let answer = done(client, output, &request, &text).await?;
+        kept::warn(kept);
+        Ok(answer)
     }
 }
 

@@ -28,6 +28,7 @@ impl Setup {
         let mut jitsi = current.unwrap_or_default();
         jitsi.domain = self.domain.clone().unwrap_or_default();
         jitsi.login = self.login(jitsi.login)?;
+        self.remove_cleared(&mut jitsi);
         jitsi.guests = (jitsi.guests || self.guests) && !self.no_guests;
         if jitsi.guests && jitsi.login == JitsiLogin::Anonymous {
             let text = "--guests needs --passwords, a directory or token keys; without these, anyone can already log in";
@@ -54,6 +55,19 @@ impl Setup {
         Ok(jitsi)
     }
 
+    fn remove_cleared(&self, jitsi: &mut Jitsi) {
+        let clears = |part: &str| self.clear.iter().any(|it| it == part);
+        if clears("admins") {
+            jitsi.admins.clear();
+        }
+        if clears("accounts") {
+            jitsi.accounts.retain(is_required);
+        }
+        if let JitsiLogin::Tokens { allow_empty, .. } = &mut jitsi.login {
+            *allow_empty &= !clears("empty-token");
+        }
+    }
+
     fn login(&self, current: JitsiLogin) -> Result<JitsiLogin, Failure> {
         let (tokens, directory, allow_empty) = match &current {
             JitsiLogin::Tokens {
@@ -76,6 +90,11 @@ impl Setup {
             (None, None) => Ok(current),
         }
     }
+}
+
+/// Whether every installation has this account.
+pub(super) const fn is_required(account: &JitsiAccount) -> bool {
+    matches!(account.program, JitsiProgram::Jicofo | JitsiProgram::Jvb)
 }
 
 fn password(file: Option<&Path>, program: &str) -> Result<Secret, Failure> {
