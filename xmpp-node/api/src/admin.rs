@@ -66,6 +66,8 @@ pub use self::rooms::{
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
 pub use self::settings::Settings;
+#[cfg(feature = "v0_5")]
+pub use self::storage::UploadLimits;
 pub use self::storage::{FileUsage, Storage, UploadState};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Imported};

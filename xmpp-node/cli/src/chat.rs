@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use clap::Subcommand;
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Upload, call};
+use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -71,7 +71,7 @@ impl ChatCommand {
         }
         let (wanted, kept, text) = match options {
             Some(options) => {
-                let (upload, yes) = (last_upload(&client, &before).await?, options.yes);
+                let (upload, yes) = (upload_state(&client, &before).await?.settings, options.yes);
                 let restored = match options::is_off(&before) {
                     true => current_settings(&client, None)
                         .await?
@@ -150,14 +150,18 @@ async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
 }
 
 /// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only while they are enabled.
-async fn last_upload(client: &AdminClient, chat: &Chat) -> Result<Option<Upload>, Failure> {
+async fn upload_state(client: &AdminClient, chat: &Chat) -> Result<UploadState, Failure> {
     match client
         .request(call::ShowUpload {})
         .await
         .map_err(Failure::from)
     {
-        Ok(state) => Ok(state.settings),
-        Err(failure) if is_unknown(&failure) => Ok(chat.upload.clone()),
+        Ok(state) => Ok(*state),
+        Err(failure) if is_unknown(&failure) => Ok(UploadState {
+            enabled: chat.upload.is_some(),
+            settings: chat.upload.clone(),
+            limits: None,
+        }),
         Err(failure) => Err(failure),
     }
 }
@@ -181,14 +185,12 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     let status = client.status().await?;
     require_level(&status, "chat")?;
     let chat = settings(client).await?;
-    let disabled_upload = last_upload(client, &chat)
-        .await?
-        .filter(|_| chat.upload.is_none());
+    let upload = upload_state(client, &chat).await?;
     let (rooms, pending) = (
         room::list(client).await?,
         room::pending_erasures(client).await?,
     );
-    let shown = Shown::new(chat, disabled_upload, &status, &rooms, &pending);
+    let shown = Shown::new(chat, upload, &status, &rooms, &pending);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }
 

@@ -53,4 +53,21 @@ pub struct UploadState {
     /// The latest settings; absent if uploads were never configured. If uploads to an S3 bucket were disabled before level 6 and the bucket has no
     /// files, only `days` is kept, and `url` is empty.
     pub settings: Option<super::Upload>,
+    /// The limits in force, with defaults applied; absent while uploads are disabled.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limits: Option<UploadLimits>,
+}
+
+/// The limits of file uploads that are in force.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct UploadLimits {
+    /// Maximum file size.
+    pub file_bytes: u64,
+    /// Daily upload quota per user.
+    pub daily_bytes: u64,
+    /// Maximum total size of all files; absent if there is no limit.
+    pub total_bytes: Option<u64>,
 }

@@ -23,6 +23,10 @@ pub struct TimingStatus {
     /// The maximum round-trip time that this configuration supports, in microseconds. It is proportional to
     /// `timing.quorum_grace`.
     pub round_trip_limit_us: u64,
+    /// The configured `clients.detach_timeout`, in milliseconds, if it differs from `timing.detach_timeout`.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_detach_timeout_ms: Option<u64>,
 }
 
 impl NodeStatus {

@@ -2,7 +2,8 @@
 
 use bytesize::ByteSize;
 use serde::Serialize;
-use xmpp_node_api::admin::{Chat, Rooms, Upload};
+use xmpp_core::modules::archive;
+use xmpp_node_api::admin::{Chat, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::text::store_text;
 
@@ -17,6 +18,7 @@ pub(super) struct Shown {
     /// The settings of uploads while they are disabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     disabled_upload: Option<Upload>,
+    limits: Limits,
     /// The domains of rooms.
     rooms: Vec<String>,
     #[serde(skip)]
@@ -25,14 +27,28 @@ pub(super) struct Shown {
     missing: Vec<String>,
 }
 
+/// The limits in force, with defaults applied.
+#[derive(Debug, Serialize)]
+struct Limits {
+    archive_daily_bytes: u64,
+    /// A node older than 0.5.0 does not report them.
+    upload: Option<UploadLimits>,
+}
+
 impl Shown {
     pub(super) fn new(
         chat: Chat,
-        disabled_upload: Option<Upload>,
+        upload: UploadState,
         status: &NodeStatus,
         rooms: &Rooms,
         pending_erasures: &str,
     ) -> Self {
+        let disabled_upload = upload.settings.filter(|_| chat.upload.is_none());
+        let limits = Limits {
+            archive_daily_bytes: chat.archive_daily_bytes.unwrap_or(archive::DAILY_BYTES),
+            upload: upload.limits,
+        };
+
         let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
         let missing = match is_off(&chat) {
             true => vec![format!(
@@ -51,6 +67,7 @@ impl Shown {
         Self {
             chat,
             disabled_upload,
+            limits,
             rooms,
             store: status.store.as_ref().map(store_text),
             missing,
@@ -63,10 +80,9 @@ impl Shown {
             || "on, messages are kept forever".to_owned(),
             |days| format!("on, messages are kept for {}", self::days(days)),
         );
-        let quota = self
-            .chat
-            .archive_daily_bytes
-            .map(|it| format!(", {} per user per day", ByteSize(it)));
+        let quota = ByteSize(self.limits.archive_daily_bytes);
+        let enabled = self.chat.upload.as_ref();
+        let enabled = enabled.map(|it| upload(it, self.limits.upload));
         let disabled = self.disabled_upload.as_ref().map_or_else(
             || "off".to_owned(),
             |it| format!("off, stored files are kept for {}", days(it.days)),
@@ -74,7 +90,10 @@ impl Shown {
         let rows = [
             (
                 "Archive",
-                switch(self.chat.archive, &(kept + &quota.unwrap_or_default())),
+                switch(
+                    self.chat.archive,
+                    &format!("{kept}, {quota} per user per day"),
+                ),
             ),
             (
                 "PEP",
@@ -83,7 +102,7 @@ impl Shown {
                     "on, for OMEMO, avatars, vCards and bookmarks",
                 ),
             ),
-            ("Upload", self.chat.upload.as_ref().map_or(disabled, upload)),
+            ("Upload", enabled.unwrap_or(disabled)),
             ("Push", switch(self.chat.push, "on")),
             ("Password change", switch(self.chat.password_change, "on")),
             (
@@ -138,7 +157,7 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
     .collect()
 }
 
-fn upload(upload: &Upload) -> String {
+fn upload(upload: &Upload, in_force: Option<UploadLimits>) -> String {
     let place = upload.bucket.as_ref().map_or_else(
         || "the store".to_owned(),
         |it| {
@@ -150,13 +169,13 @@ fn upload(upload: &Upload) -> String {
             format!("the S3 bucket {}{folder} at {}", it.name, it.endpoint)
         },
     );
-    let limits = [
-        (upload.file_bytes, "per file"),
-        (upload.daily_bytes, "per user per day"),
-        (upload.total_bytes, "in total"),
-    ];
+    let limits = match in_force {
+        Some(it) => [Some(it.file_bytes), Some(it.daily_bytes), it.total_bytes],
+        None => [upload.file_bytes, upload.daily_bytes, upload.total_bytes],
+    };
     let limits: String = limits
         .into_iter()
+        .zip(["per file", "per user per day", "in total"])
         .filter_map(|(bytes, what)| Some(format!(", {} {what}", ByteSize(bytes?))))
         .collect();
     format!(

@@ -2,9 +2,9 @@
 
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::Content;
-use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, uploads};
+use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, total_bytes, uploads};
 use xmpp_core::router::Router;
-use xmpp_node_api::admin::{Secret, Upload, UploadState};
+use xmpp_node_api::admin::{Secret, Upload, UploadLimits, UploadState};
 
 use crate::node::Node;
 use crate::ports::upload::bucket::unseal;
@@ -16,9 +16,16 @@ impl Node {
         if let Some(bucket) = settings.as_mut().and_then(|it| it.bucket.as_mut()) {
             bucket.secret_access_key = Secret::new(String::new());
         }
+
+        let limits = uploads(&router).settings().map(|it| UploadLimits {
+            file_bytes: it.file_bytes,
+            daily_bytes: it.daily_bytes,
+            total_bytes: Some(total_bytes(&router, it)).filter(|it| *it != u64::MAX),
+        });
         UploadState {
-            enabled: uploads(&router).settings().is_some(),
+            enabled: limits.is_some(),
             settings,
+            limits,
         }
     }
 

@@ -25,6 +25,8 @@ impl Node {
 
     pub(super) fn timing(&self) -> TimingStatus {
         let (times, ms) = (self.consensus.times(), |time| micros(time) / 1_000);
+        let for_all = self.settings.timing.detach_timeout;
+        let for_clients = self.settings.clients.detach_timeout;
         TimingStatus {
             heartbeat_ms: ms(times.heartbeat),
             election_min_ms: ms(times.election_min),
@@ -33,6 +35,7 @@ impl Node {
             quorum_grace_ms: ms(times.grace),
             configured_quorum_grace_ms: ms(self.settings.timing.quorum_grace),
             round_trip_limit_us: micros(self.consensus.longest_round_trip()),
+            client_detach_timeout_ms: for_clients.filter(|it| *it != for_all).map(ms),
         }
     }
 
