@@ -8,6 +8,7 @@ mod complete;
 mod directories;
 mod dns;
 mod federation;
+mod leftovers;
 mod nodes;
 mod ports;
 mod trial;
@@ -32,6 +33,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(clocks::findings(facts));
     found.extend(trial::findings(facts));
     found.extend(web_apps::findings(facts));
+    found.extend(leftovers::findings(facts));
     let mut merged: Vec<Finding> = Vec::new();
     for finding in found {
         let same =

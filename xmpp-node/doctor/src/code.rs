@@ -124,6 +124,8 @@ codes! {
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";
+    LeftoverDetachTimeout = "leftover_detach_timeout", "A node has the resumption timeout that release 0.3.0 set for Jitsi, which also applies to chat clients.";
+    LeftoverWebAccount = "leftover_web_account", "A web account is only in a node's password file, as before release 0.4.0.";
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";
     VersionSkew = "version_skew", "Nodes run different versions.";
     ClockSkew = "clock_skew", "Clocks differ by more than two seconds.";

@@ -13,6 +13,7 @@ mod places;
 mod ports;
 mod relays;
 mod trial;
+mod web_accounts;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -119,6 +120,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
     }
     ask_others(&scope, &mut facts).await;
     facts.directories = directories::try_all(&scope, &facts).await;
+    facts.web_accounts = web_accounts::list_all(&scope, &facts).await;
     facts.federation = federation::records(&scope, &facts).await;
     if let Some(request) = scope.federation.clone() {
         progress("testing federation");
