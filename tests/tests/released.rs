@@ -1,8 +1,9 @@
 //! What users have from a released version keeps working: stored data, configuration, JSON output, command lines, log filters.
 //!
-//! Except for `libraries`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
+//! Except for `admin_api` and `libraries`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
 //! `data/README.md` describes the files.
 
+mod admin_api;
 mod backup;
 mod commands;
 mod files;
@@ -21,7 +22,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 /// The commits of all releases.
-const RELEASES: [&str; 3] = ["751e93e", "bd8e0ee", "b94adc5"];
+const RELEASES: [&str; 4] = ["751e93e", "bd8e0ee", "b94adc5", "bfe4ffb"];
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {

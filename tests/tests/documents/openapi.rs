@@ -60,7 +60,7 @@ fn document() -> Result<Value> {
     let bytes = json!({ "application/octet-stream": {} });
     let backup = "Makes a backup. It is not encrypted, and has all secrets of the cluster.";
     let mut backup = operation("backup", backup, None, bytes.clone());
-    backup["parameters"] = json!([{
+    backup["parameters"] = json!([version(), {
         "name": "after",
         "in": "query",
         "description": "Requests an incremental backup: the position of the previous backup, or empty for the first one.",
@@ -73,7 +73,7 @@ fn document() -> Result<Value> {
         Some(bytes),
         as_json(&done()),
     );
-    restore["parameters"] = json!([{
+    restore["parameters"] = json!([version(), {
         "name": "id",
         "in": "query",
         "description": "The id of the new cluster; by default the node chooses one.",
@@ -93,6 +93,12 @@ fn document() -> Result<Value> {
         "paths": paths,
         "components": {
             "schemas": generator.take_definitions(true),
+            "parameters": { "Version": {
+                "name": admin::compatibility::VERSION_HEADER,
+                "in": "header",
+                "description": "The release that the caller was written for, such as `0.5.0`. A caller that sends it must ignore unknown fields and values. Without it, the node omits the fields and values that release 0.4.0 would reject.",
+                "schema": { "type": "string" },
+            } },
             "responses": { "Error": { "description": "The request has failed.", "content": as_json(&json!(error)) } },
             "securitySchemes": { "certificate": { "type": "mutualTLS", "description": "A certificate of the cluster's internal CA with a role." } },
         },
@@ -105,6 +111,10 @@ fn done() -> Value {
     json!({ "type": "object", "properties": {} })
 }
 
+fn version() -> Value {
+    json!({ "$ref": "#/components/parameters/Version" })
+}
+
 fn as_json(schema: &Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
@@ -113,6 +123,7 @@ fn operation(name: &str, description: &str, request: Option<Value>, answer: Valu
     let mut operation = json!({
         "operationId": name,
         "description": description,
+        "parameters": [version()],
         "responses": {
             "200": { "description": "The request is done.", "content": answer },
             "default": { "$ref": "#/components/responses/Error" },

@@ -12,6 +12,7 @@ pub mod call;
 mod chat;
 mod check;
 mod cluster;
+pub mod compatibility;
 mod declare;
 mod directory;
 mod domains;

@@ -4,6 +4,14 @@
 //! [`status`] its status, [`backup`] how a backup begins. [`time`], [`address`] and [`dns_name`] are small value types that all of them
 //! use, and [`version`] names the build. Nothing here opens a file or a socket. The operator writes the same types that
 //! the node reads.
+//!
+//! # Compatibility
+//! A Cargo feature selects the shape of the types, so that an upgrade breaks no struct literal and
+//! no exhaustive match. Without features, the types are those of release 0.4.0. The feature `v0_5`
+//! adds the fields, variants and requests of 0.5. Enable it only in a program, not in a library,
+//! because Cargo enables a feature for all crates of a build.
+//!
+//! Either shape works with nodes of later releases: see [`admin::compatibility`].
 
 pub mod address;
 pub mod admin;

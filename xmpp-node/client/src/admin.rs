@@ -22,8 +22,10 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::compatibility::{self, VERSION_HEADER};
 use xmpp_node_api::admin::{AdminError, Call, Payload, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::version;
 
 use crate::tls::unchecked_name;
 
@@ -86,7 +88,7 @@ impl AdminClient {
             request.read_response(value).map_err(malformed)
         } else {
             Err(ClientError::Refused(
-                serde_json::from_value(value).map_err(malformed)?,
+                compatibility::read(value).map_err(malformed)?,
             ))
         }
     }
@@ -280,6 +282,7 @@ fn encode(request: &Request) -> Result<hyper::Request<Full<Bytes>>, Box<dyn std:
     let fields = serde_json::to_vec(&tagged[name].take())?;
     let built = hyper::Request::post(format!("/v1/{name}"))
         .header(HOST, "xmpp-node")
+        .header(VERSION_HEADER, version::NUMBER)
         .header(CONTENT_TYPE, "application/json")
         .body(Full::new(fields.into()))?;
     Ok(built)

@@ -10,6 +10,9 @@
 //! | `check` | the validations; the first error is reported |
 //! | `object`, `change` | the texts for the audit log, if any |
 //!
+//! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after its
+//! comment. Without the feature, `check`, `object` and `change` see the default of such a field.
+//!
 //! Length: one table of all requests.
 
 use std::collections::BTreeSet;

@@ -69,9 +69,12 @@ macro_rules! requests {
     (@text) => { None };
     (@text $text:expr) => { Some($text.to_string()) };
     ($(
-        $(#[doc = $doc:literal])+
+        $(#[doc = $doc:literal])+ $(#[cfg $cfg:tt])?
         $name:literal $variant:ident
-        $({ $($(#[doc = $field_doc:literal])+ $(#[serde $serde:tt])? $field:ident: $type:ty,)* })?
+        $({$(
+            $(#[doc = $field_doc:literal])+ $(#[cfg $field_cfg:tt])? $(#[serde $serde:tt])?
+            $field:ident: $type:ty,
+        )*})?
         $(($body:ident: $body_type:ty))?
         -> $response:ty, role: $role:expr, writes: $writes:literal, runs: $runs:ident,
         check: [$($check:expr),*], object: [$($object:expr)?], change: [$($change:expr)?];
@@ -80,22 +83,28 @@ macro_rules! requests {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub enum Request {$(
-            $(#[doc = $doc])+
+            $(#[doc = $doc])+ $(#[cfg $cfg])?
             #[serde(rename = $name)]
-            $variant $({ $($(#[doc = $field_doc])+ $(#[serde $serde])? $field: $type,)* })? $(($body_type))?,
+            $variant
+            $({ $($(#[doc = $field_doc])+ $(#[cfg $field_cfg])? $(#[serde $serde])? $field: $type,)* })?
+            $(($body_type))?,
         )*}
 
         $(
-            $(#[doc = $doc])+
+            $(#[doc = $doc])+ $(#[cfg $cfg])?
             #[derive(Clone, Debug)]
-            pub struct $variant $({ $($(#[doc = $field_doc])+ pub $field: $type,)* })? $((pub $body_type);)?
+            pub struct $variant
+            $({ $($(#[doc = $field_doc])+ $(#[cfg $field_cfg])? pub $field: $type,)* })?
+            $((pub $body_type);)?
 
+            $(#[cfg $cfg])?
             impl From<$variant> for Request {
-                fn from($variant $({ $($field),* })? $(($body))?: $variant) -> Self {
-                    Self::$variant $({ $($field),* })? $(($body))?
+                fn from($variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))?: $variant) -> Self {
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))?
                 }
             }
 
+            $(#[cfg $cfg])?
             impl Call for $variant {
                 type Response = $response;
             }
@@ -104,59 +113,93 @@ macro_rules! requests {
         #[allow(unused_variables, reason = "each property uses only some of the fields")]
         impl Request {
             /// Every name, the last part of the request's path.
-            pub const NAMES: [&'static str; [$($name),*].len()] = [$($name),*];
+            pub const NAMES: [&'static str; [$($(#[cfg $cfg])? $name),*].len()] = [$($(#[cfg $cfg])? $name),*];
 
             /// The last part of the request's path.
             #[must_use]
             pub const fn name(&self) -> &'static str {
-                match self { $(Self::$variant { .. } => $name,)* }
+                match self { $($(#[cfg $cfg])? Self::$variant { .. } => $name,)* }
             }
 
             /// The minimum role of the caller.
             pub const fn role(&self) -> RequiredRole {
-                match self { $(Self::$variant $({ $($field),* })? $(($body))? => $role,)* }
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => $role,
+                )*}
             }
 
             /// Whether the request only reads, and shows no secret.
             #[must_use]
             pub const fn only_reads(&self) -> bool {
-                let writes = match self { $(Self::$variant { .. } => $writes,)* };
+                let writes = match self { $($(#[cfg $cfg])? Self::$variant { .. } => $writes,)* };
                 !writes && matches!(self.role(), Reader)
             }
 
             /// Where and when the request runs.
             pub const fn runs(&self) -> Runs {
-                match self { $(Self::$variant { .. } => Runs::$runs,)* }
+                match self { $($(#[cfg $cfg])? Self::$variant { .. } => Runs::$runs,)* }
             }
 
             /// The first invalid field, with the rule that it violates.
             #[must_use]
             pub fn fault(&self) -> Option<Fault> {
-                match self { $(Self::$variant $({ $($field),* })? $(($body))? => first([$($check),*]),)* }
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
+                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                        first([$($check),*])
+                    }
+                )*}
             }
 
             /// The object of the request, for the audit log. The text is not validated or truncated.
             pub fn audit_object(&self) -> Option<String> {
-                match self { $(Self::$variant $({ $($field),* })? $(($body))? => declare::requests!(@text $($object)?),)* }
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
+                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                        declare::requests!(@text $($object)?)
+                    }
+                )*}
             }
 
             /// A summary of the change, for the audit log. URLs in it can contain credentials.
             pub fn audit_change(&self) -> Option<String> {
-                match self { $(Self::$variant $({ $($field),* })? $(($body))? => declare::requests!(@text $($change)?),)* }
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
+                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                        declare::requests!(@text $($change)?)
+                    }
+                )*}
             }
 
-            /// Deserializes the response to this request.
+            /// Deserializes the response to this request. It ignores what a later release has
+            /// added: see [`compatibility`].
             ///
             /// # Errors
             /// The value does not have the response type of this request.
             pub fn read_response<'de, D: serde::Deserializer<'de>>(&self, answer: D) -> Result<Response, D::Error> {
-                match self { $(Self::$variant { .. } => <$response>::deserialize(answer).map(Payload::pack),)* }
+                let answer = serde_json::Value::deserialize(answer)?;
+                self.read_json(answer).map_err(serde::de::Error::custom)
+            }
+
+            /// Not generic, so that callers do not compile the readers of all responses again.
+            fn read_json(&self, answer: serde_json::Value) -> serde_json::Result<Response> {
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant { .. } => compatibility::read::<$response>(answer).map(Payload::pack),
+                )*}
             }
 
             /// Describes the request of this name.
             pub fn operation(name: &str, generator: &mut schemars::SchemaGenerator) -> Option<Operation> {
                 match name {
-                    $($name => Some(Operation { writes: $writes, response: generator.subschema_for::<$response>() }),)*
+                    $(
+                        $(#[cfg $cfg])?
+                        $name => Some(Operation { writes: $writes, response: generator.subschema_for::<$response>() }),
+                    )*
                     _ => None,
                 }
             }
@@ -165,19 +208,19 @@ macro_rules! requests {
 }
 
 macro_rules! responses {
-    ($($(#[$doc:meta])+ $variant:ident($type:ty),)*) => {
+    ($($(#[doc = $doc:literal])+ $(#[cfg $cfg:tt])? $variant:ident($type:ty),)*) => {
         /// The response to a request. On the wire it is the inner value alone.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
         #[serde(untagged)]
         pub enum Response {
             /// The request succeeded; a change of the cluster is committed and applied. `{}` on the wire.
             Done {},
-            $($(#[$doc])+ $variant($type),)*
+            $($(#[doc = $doc])+ $(#[cfg $cfg])? $variant($type),)*
             /// Certificates were reloaded, but changed settings were not.
             Reloaded(Reloaded),
         }
 
-        $(impl Payload for $type {
+        $($(#[cfg $cfg])? impl Payload for $type {
             fn pack(self) -> Response {
                 Response::$variant(self)
             }

@@ -13,6 +13,8 @@ use hyper::header::HOST;
 use hyper_util::rt::TokioIo;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
+use xmpp_node_api::admin::compatibility::{self, VERSION_HEADER};
+use xmpp_node_api::version;
 
 use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, innermost};
 
@@ -104,6 +106,7 @@ impl AdminClient {
         let (mut sender, connection) = handshake.map_err(|error| self.unreachable(&error))?;
         let request = hyper::Request::post(path)
             .header(HOST, "xmpp-node")
+            .header(VERSION_HEADER, version::NUMBER)
             .body(body)
             .map_err(|error| self.unreachable(&error))?;
         let exchange = async {
@@ -115,7 +118,7 @@ impl AdminClient {
             let refusal = Limited::new(answer.into_body(), MAX_ANSWER_BYTES);
             let refusal = refusal.collect().await;
             let refusal = refusal.map_err(|error| self.unreachable(&error))?;
-            let refusal = serde_json::from_slice(&refusal.to_bytes());
+            let refusal = serde_json::from_slice(&refusal.to_bytes()).and_then(compatibility::read);
             let refusal = refusal.map_err(|error| ClientError::Malformed {
                 at: self.endpoint.name(),
                 reason: error.to_string(),
