@@ -56,7 +56,7 @@ impl Reconciler {
         if expected_users.is_some() && leader.size.is_none() {
             let message = format!(
                 "spec.expectedUsers: requires cluster level {} (release 0.4.0), but the cluster is at level {}: see `xmpp cluster level`",
-                Level::V0_4,
+                Level::SIZING,
                 level(leader)
             );
             return Ok(Err(("WaitsForLevel", message)));

@@ -60,7 +60,7 @@ fn run(data: &[u8]) -> BTreeSet<&'static str> {
     };
     // The older level leaves the data that its release would have stored.
     let level = if choices.one_in(4) {
-        Level::V0_3
+        Level(5)
     } else {
         Level::NEWEST
     };

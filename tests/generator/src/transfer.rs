@@ -44,7 +44,7 @@ pub(crate) fn check(world: &World, began: Level) {
         .collect();
     // At level 5, an invitation to oneself gives two rows one id.
     assert!(
-        began == Level::V0_3 || ids.is_sorted_by(|a, b| a < b),
+        began == Level(5) || ids.is_sorted_by(|a, b| a < b),
         "two rows have one id: {ids:?}"
     );
     std::fs::write(&file, document(records)).expect("the file is written");

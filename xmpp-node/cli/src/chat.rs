@@ -114,7 +114,7 @@ impl ChatCommand {
 
 /// Refuses a node whose cluster cannot have a store yet.
 pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failure> {
-    let needed = Level::V0_3.0;
+    let needed = Level::STORE.0;
     match status.level.as_ref().filter(|it| it.supported >= needed) {
         _ if status.cluster_id.is_none() => Err(Failure::refused(
             format!("{} is not in a cluster yet", status.name),

@@ -204,7 +204,7 @@ impl Accounts {
             Ok(it) if it.leader.is_none() => Some("the node has no leader"),
             Ok(it) => it
                 .level
-                .is_none_or(|it| it.current < Level::V0_4.0)
+                .is_none_or(|it| it.current < Level::WEB_ACCOUNTS.0)
                 .then_some("the cluster is below feature level 6"),
             Err(ClientError::Unreachable { .. }) => Some("the node does not answer"),
             Err(error) => return Err(error.into()),

@@ -200,14 +200,14 @@ impl ServedSession {
         };
         let level = context.applied.router().level();
         let (session, stream, conference) = (bound.session, bound.stream, claims.conference);
-        if level >= Level::V0_3 {
+        if level >= Level::TOKEN_CLAIMS {
             context.proposals.propose(&Command::Authorize {
                 session,
                 stream,
                 claims,
             });
         }
-        if level >= Level::V0_4 && conference != ConferenceClaims::default() {
+        if level >= Level::JITSI_RULES && conference != ConferenceClaims::default() {
             let command = jitsi_rules::Command::Claims {
                 session,
                 stream,

@@ -159,7 +159,9 @@ impl Node {
             // The state may be some entries ahead, but it is never behind.
             (router.clone(), *self.streams.applied.index().borrow())
         };
-        let (increment, cursor) = match after.filter(|_| router.level() >= Level::V0_4) {
+        let (increment, cursor) = match after
+            .filter(|_| router.level() >= Level::INCREMENTAL_BACKUPS)
+        {
             Some(after) => {
                 let answer = store
                     .increment(Position::of(&router, &key), &key, &after)

@@ -46,7 +46,7 @@ impl Node {
     pub(super) fn size_status(&self) -> Option<SizeStatus> {
         let memory_bytes = self.capacities.memory_bytes();
         let router = self.streams.applied.router();
-        (router.level() >= Level::V0_4).then(|| SizeStatus {
+        (router.level() >= Level::SIZING).then(|| SizeStatus {
             expected_users: sizing::expected_users(&router),
             users: router.lasting_users() as u64,
             max_users: self.streams.domains.max_users(&router).into(),

@@ -11,7 +11,7 @@ pub(crate) mod services;
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
-use xmpp_core::router::Router;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
     Attachment, BridgeState, BridgeStatus, ConnectionStatus, DiskStatus, Leader, Ledger,
@@ -428,7 +428,7 @@ fn budgets(router: &Router) -> Vec<LimitUsage> {
     let all = router
         .budgets()
         .into_iter()
-        .filter(|_| router.level() >= xmpp_core::router::Level::V0_3);
+        .filter(|_| router.level() >= Level::BUDGETS);
     all.map(|(name, it)| LimitUsage {
         name: name.to_owned(),
         used: it.used,

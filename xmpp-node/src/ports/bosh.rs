@@ -26,7 +26,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::router::SessionId;
+use xmpp_core::router::{Level, SessionId};
 use xmpp_core::stream::bosh::{self, Condition, Creation, MAX_WAIT, Request, Sid};
 
 use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
@@ -105,7 +105,7 @@ impl Bosh {
         source: Source,
     ) -> Option<Outcome> {
         let context = &self.context;
-        if context.applied.router().level().is_legacy() {
+        if context.applied.router().level() < Level::BOSH {
             let error = StreamError::new(StreamCondition::InternalServerError).with_text(TOO_OLD);
             let body = bosh::terminate(
                 Some(Condition::RemoteStreamError),

@@ -173,7 +173,7 @@ impl Backend {
             *self = std::mem::take(self).arrived();
             left.append(&mut self.former);
         }
-        if level >= Level::V0_4 {
+        if level >= Level::ABANDONED_DATABASES {
             self.kept.extend(left.iter().map(|it| it.epochs.clone()));
             self.kept
                 .drain(..self.kept.len().saturating_sub(MAX_PREVIOUS));
@@ -289,9 +289,9 @@ mod tests {
             assert!(backend.is_embedded() && backend.target.is_none() && backend.former.is_empty());
             Backend::decode(&backend.encode())
         };
-        assert_eq!(abandoned(Level::V0_3), Backend::default());
-        let returning = ask(&abandoned(Level::V0_4), "b", 2, (1, 9)).expect("its own");
-        assert_eq!(returning.clone().towards_embedded(), abandoned(Level::V0_4));
+        assert_eq!(abandoned(Level(5)), Backend::default());
+        let returning = ask(&abandoned(Level(6)), "b", 2, (1, 9)).expect("its own");
+        assert_eq!(returning.clone().towards_embedded(), abandoned(Level(6)));
         assert_eq!(Ok(returning.arrived()), ask(&there, "b", 2, (1, 9)));
     }
 

@@ -335,7 +335,7 @@ impl Converter {
 
     fn node(&self, given: api::PepNode, omissions: &mut Omissions<'_>) -> Result<PepNode, String> {
         xml::text(&given.name)?;
-        let expiry = (self.level < Level::V0_4).then_some(("pubsub#item_expire", "max"));
+        let expiry = (self.level < Level::PEP_EXPIRY).then_some(("pubsub#item_expire", "max"));
         for (field, usual) in [("pubsub#publish_model", "publishers")]
             .into_iter()
             .chain(expiry)

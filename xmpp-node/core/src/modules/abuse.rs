@@ -111,7 +111,7 @@ impl Stored for Deletions {
 }
 
 impl Module for Abuse {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::ABUSE;
 
     type State = Deletions;
     type User = ();

@@ -125,7 +125,7 @@ impl Stored for Account {
 }
 
 impl Module for Accounts {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::ACCOUNTS;
 
     type State = Lacking;
     type User = Account;

@@ -209,7 +209,7 @@ impl State {
 }
 
 impl Module for Acme {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::ACME;
 
     type State = State;
     type User = ();

@@ -163,7 +163,7 @@ impl Stored for UserArchive {
 }
 
 impl Module for Archive {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::ARCHIVE;
     const XEPS: &[(u16, &str)] = &[
         (313, "Message Archive Management"),
         (425, "Moderated Message Retraction"),
@@ -274,7 +274,7 @@ impl Module for Archive {
     }
 
     fn level_raised(cx: &mut Effects<'_>) {
-        if cx.level() == Level::V0_4 {
+        if cx.level() == Level::OFFLOAD {
             let rooms = cx.state(THIS).rooms.clone();
             for room in rooms.iter().filter_map(|(jid, _)| BareJid::of(jid)) {
                 offload::schedule(cx, room, 0);

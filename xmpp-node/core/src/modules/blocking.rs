@@ -9,7 +9,7 @@
 //! | what a room sends from a blocked JID: its own, or that of an occupant | is not sent |
 //!
 //! An entry of the list is a full JID, a bare JID, or a domain. A domain stands for all
-//! JIDs at it, and below [`Level::V0_3`] also at its subdomains. The user's own JID and the XMPP domain itself are never
+//! JIDs at it, and below [`Level::EXACT_DOMAIN_BLOCKS`] also at its subdomains. The user's own JID and the XMPP domain itself are never
 //! blocked, because a client needs both.
 //!
 //! # Bounds
@@ -47,7 +47,9 @@ impl Blocklist {
             return false;
         };
         let mut domains = std::iter::successors(Some(jid.domain()), |at| {
-            let (_, parent) = at.split_once('.').filter(|_| level.is_legacy())?;
+            let (_, parent) = at
+                .split_once('.')
+                .filter(|_| level < Level::EXACT_DOMAIN_BLOCKS)?;
             Some(parent)
         });
         let has = |entry: &str| self.0.contains_key(entry);

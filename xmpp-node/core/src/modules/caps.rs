@@ -143,7 +143,7 @@ impl Stored for Client {
 }
 
 impl Module for Capabilities {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::CAPABILITIES;
     const HAS_BUDGET: bool = true;
 
     type State = Table;

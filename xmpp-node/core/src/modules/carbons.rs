@@ -73,7 +73,7 @@ pub(super) fn is_enabled(router: &Router, session: SessionId) -> bool {
 
 /// A message as its recipient gets it. Only early versions of XEP-0280 remove `<private/>`.
 pub(super) fn as_delivered(router: &Router, message: RoutedStanza) -> RoutedStanza {
-    if (Level::DEVICES..Level::V0_3).contains(&router.level()) {
+    if (Level::DEVICES..Level::CARBONS_KEEP_PRIVATE).contains(&router.level()) {
         message.without_child("private", ns::CARBONS)
     } else {
         message

@@ -51,7 +51,7 @@ impl Stored for Addresses {
 }
 
 impl Module for ContactAddresses {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::CONTACT_ADDRESSES;
     const XEPS: &[(u16, &str)] = &[(157, "Contact Addresses for XMPP Services")];
 
     type State = Addresses;

@@ -230,7 +230,10 @@ fn redirect(
     };
     match policy {
         Policy::Store => return Some(item),
-        Policy::Bounce if cx.level() >= Level::V0_4 && offline::is_archived(&item.stanza, user) => {
+        Policy::Bounce
+            if cx.level() >= Level::NO_BOUNCE_IF_ARCHIVED
+                && offline::is_archived(&item.stanza, user) =>
+        {
             cx.expire(&item, None);
         }
         Policy::Bounce => cx.expire(&item, Some(UNAVAILABLE)),

@@ -94,7 +94,7 @@ impl Tombstones {
 }
 
 impl Module for DestroyedRooms {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::DESTROYED_ROOMS;
 
     type State = Tombstones;
     type User = ();

@@ -166,7 +166,7 @@ impl Stored for Known {
 }
 
 impl Module for Devices {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::SASL2;
     const XEPS: &[(u16, &str)] = &[
         (386, "Bind 2"),
         (388, "Extensible SASL Profile"),

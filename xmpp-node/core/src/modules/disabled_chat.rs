@@ -34,7 +34,7 @@ pub fn selection(router: &Router) -> Option<Selection> {
 }
 
 impl Module for DisabledChat {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::CHAT_SELECTION;
 
     type State = Selection;
     type User = ();

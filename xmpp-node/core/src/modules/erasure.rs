@@ -159,7 +159,7 @@ pub(crate) fn restart(cx: &mut Effects<'_>) {
 }
 
 impl Module for Erasure {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::ERASURE;
 
     type State = Schedule;
     type User = ();

@@ -36,7 +36,7 @@ impl Module for ExternalServices {
             let text = "Only local users can use the relays of this server";
             return Some(Outcome::Explained(StanzaCondition::Forbidden, text));
         }
-        if cx.level() >= Level::V0_3 && answer.is_plain("credentials") {
+        if cx.level() >= Level::UNKNOWN_RELAY_ERROR && answer.is_plain("credentials") {
             return iq.not_found();
         }
         iq.result(&Xml::checked(answer.whole))

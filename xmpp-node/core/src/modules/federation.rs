@@ -117,7 +117,7 @@ impl Stored for State {
 }
 
 impl Module for Federation {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::FEDERATION;
 
     type State = State;
     type User = ();

@@ -204,7 +204,7 @@ pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
 }
 
 impl Module for Incarnations {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::INCARNATIONS;
 
     type State = Removal;
     type User = Incarnation;

@@ -159,7 +159,7 @@ fn generation(router: &Router, user: &Jid) -> Option<u32> {
 }
 
 impl Module for Invitations {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::INVITATIONS;
     const FEATURES: &[&str] = &[ns::COMMANDS];
     const XEPS: &[(u16, &str)] = &[
         (50, "Ad-Hoc Commands"),

@@ -71,7 +71,7 @@ pub(crate) struct Jitsi(());
 const THIS: Jitsi = Jitsi(());
 
 impl Module for Jitsi {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::JITSI;
     const HAS_BUDGET: bool = true;
     type State = Conferences;
     type User = ();

@@ -53,7 +53,7 @@ impl Rules {
 }
 
 impl Module for JitsiRules {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::JITSI_RULES;
 
     type State = Rules;
     type User = ();

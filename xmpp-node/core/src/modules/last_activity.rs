@@ -44,7 +44,7 @@ impl Stored for Logout {
 }
 
 impl Module for LastActivity {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::LAST_ACTIVITY;
     const FEATURES: &[&str] = &[NS];
     const XEPS: &[(u16, &str)] = &[(12, "Last Activity")];
     const HAS_BUDGET: bool = true;
@@ -93,7 +93,7 @@ impl Module for LastActivity {
         };
         let seconds = iq.stanza.payload_attribute("seconds");
         let seconds: u64 = seconds
-            .filter(|_| cx.level() >= Level::V0_4 && !cx.is_route(iq.sender))?
+            .filter(|_| cx.level() >= Level::UPTIME && !cx.is_route(iq.sender))?
             .parse()
             .ok()?;
         iq.result(&element("query").ns(NS).attr("seconds", seconds).empty())

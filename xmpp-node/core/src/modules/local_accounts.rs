@@ -60,7 +60,7 @@ impl Stored for Mark {
 }
 
 impl Module for LocalAccounts {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::LOCAL_ACCOUNTS;
 
     type State = ();
     type User = Mark;

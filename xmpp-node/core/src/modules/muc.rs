@@ -167,7 +167,8 @@ impl Module for Muc {
         envelope: &Envelope<'_>,
         condition: StanzaCondition,
     ) -> Option<Outcome> {
-        let is_ours = router.level() >= Level::V0_3 && router.state(THIS).serves(envelope.domain);
+        let is_ours = router.level() >= Level::ROOM_ERROR_DETAILS
+            && router.state(THIS).serves(envelope.domain);
         is_ours.then(|| refusals::reject(envelope.stanza, condition))
     }
 
@@ -248,7 +249,7 @@ impl Module for Muc {
     }
 
     fn level_raised(cx: &mut Effects<'_>) {
-        if cx.level() == Level::V0_4 {
+        if cx.level() == Level::ROOM_CREATORS {
             shares::adopt_rooms(cx);
         }
     }
@@ -277,7 +278,7 @@ impl Module for Muc {
         for (jid, room) in digest.part(rooms.len(), rooms.iter()) {
             digest.add(&(rooms.name_of(jid), room.checksum()));
         }
-        if level >= Level::V0_3 {
+        if level >= Level::ROOM_SERVICES {
             Self::digest_configuration(rooms, digest);
         }
         if level >= Level::DEPARTURES {

@@ -59,7 +59,7 @@ impl Stored for Schedule {
 }
 
 impl Module for Offload {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::OFFLOAD;
 
     type State = Schedule;
     type User = ();

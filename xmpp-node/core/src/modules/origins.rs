@@ -138,7 +138,7 @@ impl Stored for OfRooms {
 }
 
 impl Module for Origins {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::REPEATED_IMPORT;
 
     type State = OfRooms;
     type User = OfUser;

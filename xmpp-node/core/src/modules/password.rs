@@ -81,7 +81,7 @@ impl Stored for Changes {
 }
 
 impl Module for Password {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::PASSWORD_CHANGE;
     const XEPS: &[(u16, &str)] = &[(77, "In-Band Registration")];
 
     type State = Changes;

@@ -107,7 +107,7 @@ pub fn is_on(router: &Router) -> bool {
 }
 
 impl Module for Pep {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::PEP;
     const XEPS: &[(u16, &str)] = &[
         (54, "vcard-temp"),
         (60, "Publish-Subscribe"),

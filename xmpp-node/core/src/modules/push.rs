@@ -113,7 +113,7 @@ impl Stored for Registrations {
 }
 
 impl Module for Push {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::PUSH;
     const XEPS: &[(u16, &str)] = &[(357, "Push Notifications")];
     const HAS_BUDGET: bool = true;
 
@@ -147,7 +147,7 @@ impl Module for Push {
         }
         let done = if name == "enable" {
             let payload = iq.stanza.children().next();
-            let payload = payload.filter(|_| cx.level() >= Level::V0_4);
+            let payload = payload.filter(|_| cx.level() >= Level::PUSH_EXTENSIONS);
             match payload.map(|it| Extensions::read(&it)).transpose() {
                 Ok(extensions) => enable(cx, user, iq, extensions.unwrap_or_default()),
                 Err(InvalidRequest(condition, text)) => {
@@ -195,10 +195,12 @@ impl Module for Push {
 
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
-            Entity::User(user) if is_offered(router, user) => match router.level() >= Level::V0_4 {
-                true => extensions::FEATURES,
-                false => &[PUSH],
-            },
+            Entity::User(user) if is_offered(router, user) => {
+                match router.level() >= Level::PUSH_EXTENSIONS {
+                    true => extensions::FEATURES,
+                    false => &[PUSH],
+                }
+            }
             _ => &[],
         }
     }
@@ -216,7 +218,7 @@ impl Module for Push {
     fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {
         let Message { to, author, stanza } = message;
         match author {
-            _ if cx.level() >= Level::V0_4 => recipients::notify(cx, message),
+            _ if cx.level() >= Level::PUSH_RECIPIENTS => recipients::notify(cx, message),
             Some((nick, _)) => legacy::notify_occupants(cx, to, nick, stanza),
             None => legacy::notify(cx, to, stanza),
         }
@@ -231,7 +233,7 @@ pub(crate) fn is_registered(router: &Router, session: SessionId) -> bool {
 /// Asks the client of this session to connect, without alerting its user. Does nothing if it was just notified.
 pub(crate) fn wake(cx: &mut Effects<'_>, session: SessionId) {
     let numbers: Vec<u64> = of_session(cx, session).map(|it| it.number).collect();
-    if cx.level() >= Level::V0_4 {
+    if cx.level() >= Level::SLEEP {
         for number in numbers {
             notifications::wake(cx, number);
         }
@@ -260,7 +262,7 @@ fn enable(
         client.resource().unwrap_or_default(),
     )?;
     new.set_extensions(extensions);
-    let is_current = cx.level() >= Level::V0_4;
+    let is_current = cx.level() >= Level::PUSH_EXTENSIONS;
     if iq.stanza.bytes.len() > if is_current { BYTES } else { LEVEL_5_BYTES } {
         return Err(StanzaCondition::NotAcceptable);
     }

@@ -24,7 +24,7 @@ pub(crate) struct RemotePresence(());
 const THIS: RemotePresence = RemotePresence(());
 
 impl Module for RemotePresence {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::FEDERATION;
     const HAS_BUDGET: bool = true;
 
     type State = pairs::Pairs;

@@ -92,7 +92,7 @@ impl Stored for State {
 }
 
 impl Module for Retractions {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::RETRACTION;
     const XEPS: &[(u16, &str)] = &[(424, "Message Retraction")];
 
     type State = State;

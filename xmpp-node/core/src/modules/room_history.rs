@@ -70,7 +70,7 @@ impl Stored for Histories {
 }
 
 impl Module for RoomHistory {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::OFFLOAD;
 
     type State = Histories;
     type User = ();

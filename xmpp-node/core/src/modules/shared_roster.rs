@@ -146,7 +146,7 @@ impl Groups {
 }
 
 impl Module for SharedRoster {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::SHARED_ROSTER;
     const HAS_BUDGET: bool = true;
 
     type State = Groups;

@@ -83,7 +83,7 @@ impl Stored for Usage {
 }
 
 impl Module for Shares {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::SHARES;
 
     type State = Usage;
     type User = ();

@@ -31,7 +31,7 @@ pub fn expected_users(router: &Router) -> Option<u32> {
 }
 
 impl Module for Sizing {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::SIZING;
 
     type State = ExpectedUsers;
     type User = ();

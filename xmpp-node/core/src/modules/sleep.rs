@@ -114,7 +114,7 @@ impl Sleeper {
 pub(crate) struct Ended(Vec<(SessionId, u32)>);
 
 impl Module for Sleep {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::SLEEP;
 
     type State = Sleepers;
     type User = Ended;

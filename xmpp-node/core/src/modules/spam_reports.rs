@@ -135,7 +135,7 @@ impl Stored for Reports {
 }
 
 impl Module for SpamReports {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::SPAM_REPORTS;
     const FEATURES: &[&str] = &[REPORTING[1]];
     const XEPS: &[(u16, &str)] = &[(377, "Spam Reporting")];
 

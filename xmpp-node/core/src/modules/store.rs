@@ -268,7 +268,7 @@ impl Stored for Journal {
 }
 
 impl Module for Store {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::STORE;
     const HAS_BUDGET: bool = true;
     const HAS_RESERVE: bool = true;
 

@@ -67,7 +67,7 @@ impl Stored for Record {
 }
 
 impl Module for Strangers {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::STRANGERS;
 
     type State = ();
     type User = Record;

@@ -12,7 +12,7 @@ const NS: &str = "urn:xmpp:time";
 pub(crate) struct EntityTime;
 
 impl Module for EntityTime {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::ENTITY_TIME;
     const FEATURES: &[&str] = &[NS];
     const XEPS: &[(u16, &str)] = &[(202, "Entity Time")];
 

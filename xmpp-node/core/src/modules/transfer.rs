@@ -120,7 +120,7 @@ impl Stored for Imports {
 }
 
 impl Module for Transfer {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::IMPORT;
     const XEPS: &[(u16, &str)] = &[(227, "Portable Import/Export Format for XMPP-IM Servers")];
 
     type State = Rooms;

@@ -104,7 +104,7 @@ pub const DEFAULT_QUOTA: u64 = 0;
 #[must_use]
 pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
     match settings.total_bytes {
-        DEFAULT_QUOTA if router.level() >= Level::V0_4 => {
+        DEFAULT_QUOTA if router.level() >= Level::UPLOAD_SIZED_QUOTA => {
             router.size().file_bytes(router.lasting_users() as u64)
         }
         bytes => bytes,
@@ -210,7 +210,7 @@ impl Stored for Uploads {
 }
 
 impl Module for Upload {
-    const SINCE: Level = Level::V0_3;
+    const SINCE: Level = Level::UPLOAD;
     const XEPS: &[(u16, &str)] = &[(363, "HTTP File Upload")];
     const HAS_BUDGET: bool = true;
 
@@ -261,7 +261,7 @@ impl Module for Upload {
                 it.forget_unused_bucket();
             }),
             Command::Stop => {
-                let keeps_settings = cx.level() >= Level::V0_4;
+                let keeps_settings = cx.level() >= Level::UPLOAD_KEEPS_SETTINGS;
                 cx.change_state(THIS, |it| {
                     it.is_on = false;
                     if let Some(settings) = it.settings.as_mut().filter(|_| !keeps_settings) {
@@ -292,7 +292,7 @@ impl Module for Upload {
     }
 
     fn level_raised(cx: &mut Effects<'_>) {
-        if cx.level() == Level::V0_4 {
+        if cx.level() == Level::UPLOAD_DOMAIN_USAGE {
             usage::count_domains(cx);
         }
     }

@@ -82,7 +82,7 @@ impl Stored for Bridges {
 }
 
 impl Module for UploadUsage {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::BRIDGE_UPLOADS;
 
     type State = Bridges;
     type User = ();

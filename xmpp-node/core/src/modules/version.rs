@@ -23,12 +23,8 @@ impl Module for Version {
         if (iq.target, iq.request) != (Target::Server, ("get", "query", ns::VERSION)) {
             return None;
         }
-        // Nodes of two releases must answer alike, so the level decides, and not the build. The answer of release 0.2 is "0.1" too.
-        let version = match cx.level() {
-            level if level.is_legacy() => "0.1",
-            Level::V0_3 => "0.3",
-            _ => "0.4",
-        };
+        // Nodes of two releases must answer alike, so the level decides, and not the build.
+        let version = cx.level().software_version();
         let content = [element("name").text(NAME), element("version").text(version)];
         iq.result(&element("query").ns(ns::VERSION).children(content))
     }

@@ -62,7 +62,7 @@ pub fn records(router: &Router) -> &Records {
 }
 
 impl Module for WebAccounts {
-    const SINCE: Level = Level::V0_4;
+    const SINCE: Level = Level::WEB_ACCOUNTS;
 
     type State = Records;
     type User = ();

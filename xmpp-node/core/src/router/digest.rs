@@ -71,7 +71,7 @@ impl Router {
             persistent_bytes,
         } = self;
         let mut digest = Digest::new(turn);
-        let is_legacy = level.is_legacy();
+        let is_legacy = *level < Level::SECTIONS;
         digest.add(&(
             cluster,
             domain,

@@ -89,7 +89,7 @@ impl Router {
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
         let done = first!(self, M => {
-        let decoded = command.decode::<M>().filter(|_| self.level >= Level::V0_3);
+        let decoded = command.decode::<M>().filter(|_| self.level >= Level::MODULE_COMMANDS);
         decoded.map(|decoded| M::command(&mut self.effects(context), decoded))
         });
         done.unwrap_or(Err(ConfigureError::LevelTooLow))

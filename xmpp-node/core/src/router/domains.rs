@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigureError, Context, Effects, Router};
+use super::{ConfigureError, Context, Effects, Level, Router};
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
 
@@ -86,7 +86,7 @@ impl Router {
         ends_anonymous: bool,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
-        if self.level.is_legacy() {
+        if self.level < Level::DOMAINS {
             return Err(ConfigureError::LevelTooLow);
         }
         match settings {

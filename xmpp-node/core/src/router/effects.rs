@@ -136,7 +136,7 @@ impl Effects<'_> {
     pub(crate) fn forward(&mut self, to: SessionId, stanza: &RoutedStanza) -> bool {
         let mut item = self.context.item(stanza.clone(), true);
         item.relayed =
-            self.level >= Level::V0_3 && self.session(to).is_some_and(|it| it.is_client());
+            self.level >= Level::ROOM_QUOTAS && self.session(to).is_some_and(|it| it.is_client());
         let fits = self.enqueue_accepted(to, item).is_ok();
         if fits {
             self.router.note_sent(to, stanza);
@@ -162,7 +162,7 @@ impl Effects<'_> {
         for (number, next) in stanzas.into_iter().enumerate() {
             self.router.ledger.accepted += u64::from(number > 0);
             // The accepted stanza may be in its sender's archive, under the id of this position.
-            self.context.offset += u32::from(number > 0 || self.level >= Level::V0_4);
+            self.context.offset += u32::from(number > 0 || self.level >= Level::REROUTED_IDS);
             match next {
                 Some((to, stanza)) => {
                     let packed = Packed {

@@ -5,10 +5,13 @@
 //! [`Command::Raise`](super::Command::Raise) raises it for all members at the same place in the log. It is proposed only
 //! when every member supports the new level, and from then on no member can go back to an older build.
 //!
-//! Most rules check the level inline. The snapshots, digests, quotas and commands of releases 0.1
-//! and 0.2 are in `legacy`.
+//! Each rule that depends on the level has a name in `rules`. Code compares the level with that name
+//! inline, and keeps the behaviour of lower levels, because old logs are replayed. The snapshots,
+//! digests, quotas and commands of releases 0.1 and 0.2 are in `legacy`.
 //!
 //! docs/how-to/upgrade.md lists what each level brings.
+
+mod rules;
 
 use serde::{Deserialize, Serialize};
 
@@ -27,32 +30,6 @@ impl Level {
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
     pub const NEWEST: Self = Self(7);
-    /// From this level on, the rules for several devices of a user are in force.
-    pub const DEVICES: Self = Self(2);
-    /// The first level with chat rooms.
-    pub const ROOMS: Self = Self(2);
-    /// The first level at which clients are told of relays.
-    pub const RELAYS: Self = Self(2);
-    /// The first level with anonymous users.
-    pub const ANONYMOUS: Self = Self(2);
-    /// From this level on, one command tells rooms of a limited number of departures.
-    pub const DEPARTURES: Self = Self(3);
-    /// From this level on, the stricter rules of rooms are in force.
-    pub const GUARDS: Self = Self(3);
-    /// From this level on, rooms and accounts follow further clauses of their standards.
-    pub const CONFORMANCE: Self = Self(4);
-    /// The level of release 0.3. From here on, a release has one level.
-    pub const V0_3: Self = Self(5);
-    /// The level of release 0.4.
-    pub const V0_4: Self = Self(6);
-    /// The level of release 0.5.
-    pub const V0_5: Self = Self(7);
-
-    /// Whether this is a level of release 0.1 or 0.2. Code behind this condition is no rule of today.
-    #[must_use]
-    pub fn is_legacy(self) -> bool {
-        self < Self::V0_3
-    }
 
     /// The next higher level.
     #[must_use]

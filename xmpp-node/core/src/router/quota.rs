@@ -77,7 +77,7 @@ impl Router {
     /// The size from which the default limits and budgets follow.
     #[must_use]
     pub fn size(&self) -> Size {
-        match self.level >= Level::V0_4 {
+        match self.level >= Level::SIZING {
             true => Size::new(sizing::expected_users(self)),
             false => Size::MINIMUM,
         }
@@ -115,7 +115,7 @@ impl Router {
     }
 
     fn budget_of<M: Listed>(&self) -> Budget {
-        if self.level.is_legacy() {
+        if self.level < Level::BUDGETS {
             return legacy::quota::budget(self);
         }
         let entry = M::entry(&self.modules);
@@ -142,7 +142,7 @@ impl Router {
 
     /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a default budget of their own.
     pub(super) fn most_persistent_bytes(&self) -> u64 {
-        if self.level.is_legacy() {
+        if self.level < Level::BUDGETS {
             return legacy::quota::budget(self).limit;
         }
         self.limits.state_bytes / BUDGET_SHARE
@@ -152,7 +152,7 @@ impl Router {
     }
 
     pub(super) fn set_limits(&mut self, change: &LimitChange) -> Result<(), ConfigureError> {
-        if self.level.is_legacy() {
+        if self.level < Level::BUDGETS {
             return Err(ConfigureError::LevelTooLow);
         }
         let known = self.budgets();
@@ -211,7 +211,7 @@ impl Router {
             true => cost - stanza.bytes.len() as u64,
             false => cost,
         };
-        if self.level.is_legacy() {
+        if self.level < Level::ROOM_QUOTAS {
             return legacy::quota::has_space_for_broadcast(self, to, cost, new);
         }
         self.sessions.get(&to).is_some_and(|it| {
@@ -304,7 +304,7 @@ impl Router {
     ///
     /// Anybody can add guests, so their quarter is of a smaller space, and their equal part shrinks with what is left.
     fn user_share(&self, user: &User, (space, for_guests): (u64, u64), used: u64) -> u64 {
-        if user.is_temporary() && self.level >= Level::V0_4 {
+        if user.is_temporary() && self.level >= Level::GUEST_QUEUE_SHARES {
             let least =
                 (space / 16 * 15).saturating_sub(used) / GUEST_PARTS.max(self.users.len() as u64);
             return least.max(for_guests.saturating_sub(used) / USER_SHARE);
@@ -320,7 +320,7 @@ impl Router {
 
     /// The bytes in all queues that count against accepted stanzas.
     pub(super) fn personal_bytes(&self) -> u64 {
-        if self.level.is_legacy() {
+        if self.level < Level::ROOM_QUOTAS {
             return self.queued_bytes;
         }
         self.queued_bytes - self.copies.bytes() - self.routes.own_bytes()
@@ -328,7 +328,7 @@ impl Router {
 
     /// The same for one queue.
     fn personal_load(&self, queue: &Queue) -> Load {
-        if self.level.is_legacy() {
+        if self.level < Level::ROOM_QUOTAS {
             return queue.load();
         }
         queue.load().without(queue.broadcast_load())
@@ -336,7 +336,7 @@ impl Router {
 
     /// The server's own stanzas in a queue.
     fn own_load(&self, session: &Session) -> Load {
-        if self.level.is_legacy() {
+        if self.level < Level::ROOM_QUOTAS {
             return session.queue.load();
         }
         own_load(session)
@@ -354,7 +354,7 @@ pub(super) fn own_load(Session { queue, route, .. }: &Session) -> Load {
 
 /// Whether the queue of a session has space for an item.
 pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item) -> bool {
-    if level.is_legacy() {
+    if level < Level::ROOM_QUOTAS {
         return legacy::quota::fits(session, limits, item);
     }
     let (accepted, relayed) = session.queue.accepted_load();

@@ -55,7 +55,7 @@ impl Router {
     /// Becomes the state of the new cluster `cluster`, as of the entry `index` at the time `stamp`.
     ///
     /// A recipient may have got a waiting stanza from the former cluster, and knows it by its id. Only the state of
-    /// [`Level::V0_3`] has a place for such ids, so the level rises to that if anything waits.
+    /// [`Level::RESTORED_IDS`] has a place for such ids, so the level rises to that if anything waits.
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
         let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
         self.end_streams(false, index, stamp);
@@ -65,7 +65,7 @@ impl Router {
         self.former.push((former, index));
         self.forget_unused_ids();
         if !self.former.is_empty() {
-            self.level = self.level.max(Level::V0_3);
+            self.level = self.level.max(Level::RESTORED_IDS);
         }
         // Only bridges and routes have sessions now. Lower levels have no place for the time.
         let bridges = self.sessions.values_mut().filter(|it| it.route.is_none());

@@ -129,7 +129,7 @@ pub(super) struct Cause {
 
 impl Router {
     pub(super) fn cause(&self, sender: SessionId, origin: SessionKind) -> Cause {
-        let has_shares = self.level >= Level::V0_4;
+        let has_shares = self.level >= Level::SHARES;
         Cause {
             sender: has_shares.then_some(sender),
             is_charged: has_shares && origin != SessionKind::Bridge,
@@ -381,7 +381,7 @@ impl Effects<'_> {
 
     /// Changes the stored counts, if shares are in force.
     pub(crate) fn change_usage(&mut self, change: impl FnOnce(&mut Usage)) {
-        if self.level >= Level::V0_4 {
+        if self.level >= Level::SHARES {
             change(self.router.usage_mut());
         }
     }

@@ -52,7 +52,7 @@ impl Router {
     /// # Errors
     /// Any error of `out`.
     pub fn write_snapshot(&self, out: &mut dyn Write) -> io::Result<()> {
-        if self.level.is_legacy() {
+        if self.level < Level::SECTIONS {
             return legacy::snapshot::write(self, out);
         }
         let metadata = metadata::of(

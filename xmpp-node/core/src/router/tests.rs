@@ -511,7 +511,7 @@ fn check_consistency(router: &Router) {
         assert!(session.carried <= queue.end());
         let relayed = queue.accepted_load().1.stanzas;
         assert!(relayed.max(originals - relayed) <= u64::from(limits.queue_stanzas));
-        let times = if router.level < Level::V0_3 { 2 } else { 3 };
+        let times = if router.level < Level(5) { 2 } else { 3 };
         // On a route, only the bytes of what rooms send count.
         let exempt = local.map_or(0, |_| queue.broadcast_load().stanzas);
         assert!(queue.len() as u64 - exempt <= times * u64::from(limits.queue_stanzas));

@@ -47,14 +47,14 @@ impl Node {
             account_key,
             expected: wanted.generation,
         };
-        let done = self.configure_at_level(&command.into(), Level::V0_4).await;
+        let done = self.configure_at_level(&command.into(), Level::ACME).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
                 ErrorCode::Conflict,
                 "generation: another request has changed the ACME settings; nothing was changed",
             )
             .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
-            error => self.level_failure(error, Level::V0_4),
+            error => self.level_failure(error, Level::ACME),
         })
     }
 

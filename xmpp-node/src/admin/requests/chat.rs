@@ -51,7 +51,7 @@ impl Node {
         }
         let none = Selection::default();
         let disables = selection(wanted) == none && selection(&old) != none;
-        if disables && self.streams.applied.router().level() >= Level::V0_4 {
+        if disables && self.streams.applied.router().level() >= Level::CHAT_SELECTION {
             self.configure_cluster(&selection(&old).into()).await?;
         }
         let archives = |it: &Chat| archive::Settings {
@@ -91,8 +91,8 @@ impl Node {
             return Ok(());
         }
         let command = sleep::Command::SetTimeout(seconds).into();
-        let done = self.configure_at_level(&command, Level::V0_4).await;
-        done.map_err(|error| self.level_failure(error, Level::V0_4))
+        let done = self.configure_at_level(&command, Level::SLEEP).await;
+        done.map_err(|error| self.level_failure(error, Level::SLEEP))
     }
 
     /// Switches the store on, unless the cluster has one.

@@ -75,14 +75,16 @@ impl Node {
     }
 
     pub(super) async fn configure_cluster(&self, command: &Command<'_>) -> Result<(), AdminError> {
-        let done = self.configure_at_level(command, Level::V0_3).await;
+        let done = self
+            .configure_at_level(command, Level::MODULE_COMMANDS)
+            .await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
                 ErrorCode::Conflict,
                 "the queues hold more data than the new limit allows",
             )
             .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
-            error => self.level_failure(error, Level::V0_3),
+            error => self.level_failure(error, Level::MODULE_COMMANDS),
         })
     }
 }

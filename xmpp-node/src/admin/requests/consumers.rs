@@ -80,14 +80,14 @@ impl Node {
             let results = join_all(
                 commands
                     .iter()
-                    .map(|it| self.configure_at_level(it, Level::V0_4)),
+                    .map(|it| self.configure_at_level(it, Level::ROOM_CREATORS)),
             )
             .await;
             for (room, result) in rooms.into_iter().zip(results) {
                 match result {
                     Ok(()) => destroyed.push(room.clone()),
                     Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                    Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+                    Err(error) => return Err(self.level_failure(error, Level::ROOM_CREATORS)),
                 }
             }
         }

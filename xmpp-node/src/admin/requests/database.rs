@@ -22,7 +22,7 @@ impl Node {
     ) -> Result<(), AdminError> {
         let level = self.streams.applied.router().level();
         let mut failure = ConsensusError::Refused(ConfigureError::LevelTooLow);
-        for _ in (0..ATTEMPTS).filter(|_| level >= Level::V0_3) {
+        for _ in (0..ATTEMPTS).filter(|_| level >= Level::STORE) {
             let old = self.store_backend();
             let backend = Backend::decode(&old);
             let new = match &postgresql {
@@ -44,10 +44,10 @@ impl Node {
             {
                 Ok(()) => return Ok(()),
                 Err(error @ ConsensusError::Refused(ConfigureError::Changed)) => error,
-                Err(error) => return Err(self.level_failure(error, Level::V0_3)),
+                Err(error) => return Err(self.level_failure(error, Level::STORE)),
             };
         }
-        Err(self.level_failure(failure, Level::V0_3))
+        Err(self.level_failure(failure, Level::STORE))
     }
 
     /// Where the rows are, as the state has it.

@@ -57,7 +57,7 @@ impl Node {
                 Ok(()) => true,
                 Err(ConsensusError::Refused(ConfigureError::Changed)) => continue,
                 Err(ConsensusError::Refused(ConfigureError::Unknown)) => false,
-                Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+                Err(error) => return Err(self.level_failure(error, Level::ABUSE)),
             };
             // Messages may have moved to the store between the two steps.
             was_stored |= self.delete_stored_offline(&owner, &object).await?;
@@ -82,7 +82,7 @@ impl Node {
                 Ok(()) => existed = true,
                 Err(ConsensusError::Refused(ConfigureError::Changed | ConfigureError::Unknown)) => {
                 }
-                Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+                Err(error) => return Err(self.level_failure(error, Level::ABUSE)),
             }
         }
     }
@@ -98,7 +98,7 @@ impl Node {
             object,
             expected,
         };
-        self.configure_at_level(&command.into(), Level::V0_4).await
+        self.configure_at_level(&command.into(), Level::ABUSE).await
     }
 
     /// The rows of a user's offline messages in the store, and the cursor with which they were read.

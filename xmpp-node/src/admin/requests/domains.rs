@@ -44,7 +44,7 @@ impl Node {
         let stays_with_file = from_file.is_some()
             && keep.contains(&DomainPart::Anonymous)
             && keeps_tokens
-            && self.streams.applied.router().level() >= Level::V0_4;
+            && self.streams.applied.router().level() >= Level::ANONYMOUS_FALLBACK;
         for part in keep {
             match part {
                 DomainPart::Tokens if has_file_tokens && !stays_with_file => {
@@ -75,10 +75,10 @@ impl Node {
             .directory
             .as_ref()
             .is_some_and(Directory::requires_level_6)
-            && self.streams.applied.router().level() < Level::V0_4
+            && self.streams.applied.router().level() < Level::DIRECTORY_OPTIONS
         {
             let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, Level::V0_4));
+            return Err(self.level_failure(too_low, Level::DIRECTORY_OPTIONS));
         }
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
@@ -116,7 +116,7 @@ impl Node {
                     settings,
                     ends_anonymous,
                 },
-                Level::V0_3,
+                Level::DOMAINS,
             )
             .await;
         done.map_err(|error| match error {
@@ -126,7 +126,7 @@ impl Node {
                 format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
             )
             .with_fix("remove an unused domain"),
-            error => self.level_failure(error, Level::V0_3),
+            error => self.level_failure(error, Level::DOMAINS),
         })
     }
 
@@ -168,7 +168,7 @@ impl Node {
             .map(Ok)
             .try_for_each_concurrent(REMOVALS, remove)
             .await;
-        removed.map_err(|error| self.level_failure(error, Level::V0_3))?;
+        removed.map_err(|error| self.level_failure(error, Level::DOMAINS))?;
         match self
             .configure_at_level(
                 &Command::PutDomain {
@@ -176,7 +176,7 @@ impl Node {
                     settings: None,
                     ends_anonymous,
                 },
-                Level::V0_3,
+                Level::DOMAINS,
             )
             .await
         {
@@ -194,7 +194,7 @@ impl Node {
                 Err(has_users("had users added while it was being removed")
                     .with_fix("try again; if a directory adds the users, remove the directory from the domain first"))
             }
-            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+            other => other.map_err(|error| self.level_failure(error, Level::DOMAINS)),
         }
     }
 

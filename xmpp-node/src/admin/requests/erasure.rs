@@ -107,7 +107,10 @@ impl Node {
             let text = format!("targets: {target}: {text}");
             Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
         };
-        match self.configure_at_level(&command.into(), Level::V0_4).await {
+        match self
+            .configure_at_level(&command.into(), Level::ERASURE)
+            .await
+        {
             // It is as the caller wants it, perhaps by an earlier attempt.
             Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
             Err(ConsensusError::Refused(ConfigureError::InUse)) => conflict(
@@ -118,7 +121,7 @@ impl Node {
                 "too many room services are already scheduled for erasure",
                 "run `xmpp erasure now` to erase some of those room services",
             ),
-            Err(error) => Err(self.level_failure(error, Level::V0_4)),
+            Err(error) => Err(self.level_failure(error, Level::ERASURE)),
         }
     }
 

@@ -60,7 +60,7 @@ impl Node {
 
     async fn federation_of(&self, id: u64) -> Result<Option<FederationStatus>, String> {
         // Below this level nothing federates, and a member may not know the request.
-        if self.streams.applied.router().level() < Level::V0_4 {
+        if self.streams.applied.router().level() < Level::FEDERATION {
             return Ok(None);
         }
         if id == self.consensus.local.id {
@@ -188,8 +188,8 @@ impl Node {
             return Ok(());
         }
         let command = spam_reports::Command::Dismiss(ids).into();
-        let done = self.configure_at_level(&command, Level::V0_4).await;
-        done.map_err(|error| self.level_failure(error, Level::V0_4))
+        let done = self.configure_at_level(&command, Level::SPAM_REPORTS).await;
+        done.map_err(|error| self.level_failure(error, Level::SPAM_REPORTS))
     }
 }
 

@@ -84,7 +84,7 @@ enum Kind {
 
 impl Node {
     pub(super) async fn import(&self, import: Import) -> Result<Imported, AdminError> {
-        let converter = self.converter(&import.records, import.dry_run, Level::V0_3)?;
+        let converter = self.converter(&import.records, import.dry_run, Level::IMPORT)?;
         let dry_run = import.dry_run;
         let converted = spawn_blocking(move || converter.convert(import.records)).await;
         let (mut steps, left_out) =
@@ -188,7 +188,7 @@ impl Node {
             let refusal = match decision {
                 Ok(()) => continue,
                 Err(ConsensusError::Refused(refusal)) => refusal,
-                Err(error) => return Err(self.level_failure(error, Level::V0_3)),
+                Err(error) => return Err(self.level_failure(error, Level::IMPORT)),
             };
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,

@@ -118,10 +118,10 @@ impl Node {
     fn check_jitsi(&self, wanted: &[Domain], site: &Site) -> Result<Option<Site>, AdminError> {
         let conflict =
             |text: String, fix: &str| Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
-        if self.streams.applied.router().level().is_legacy() {
+        if self.streams.applied.router().level() < Level::JITSI {
             return Err(self.level_failure(
                 ConsensusError::Refused(ConfigureError::LevelTooLow),
-                Level::V0_3,
+                Level::JITSI,
             ));
         }
         let (router, names) = (self.streams.applied.router(), Names::of(site));
@@ -243,15 +243,18 @@ impl Node {
             return Ok(());
         }
         let command = jitsi_rules::Command::Set(rules).into();
-        let done = self.configure_at_level(&command, Level::V0_4).await;
-        done.map_err(|error| self.level_failure(error, Level::V0_4))
+        let done = self.configure_at_level(&command, Level::JITSI_RULES).await;
+        done.map_err(|error| self.level_failure(error, Level::JITSI_RULES))
     }
 
     async fn put_site(&self, site: Option<Site>) -> Result<(), AdminError> {
         let done = self
-            .configure_at_level(&jitsi::Command::Set(site.map(Box::new)).into(), Level::V0_3)
+            .configure_at_level(
+                &jitsi::Command::Set(site.map(Box::new)).into(),
+                Level::JITSI,
+            )
             .await;
-        done.map_err(|error| self.level_failure(error, Level::V0_3))
+        done.map_err(|error| self.level_failure(error, Level::JITSI))
     }
 }
 

@@ -29,14 +29,14 @@ impl Node {
             self.require_memory(new)?;
         }
         let command = ExpectedUsers(users).into();
-        let done = self.configure_at_level(&command, Level::V0_4).await;
+        let done = self.configure_at_level(&command, Level::SIZING).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
                 ErrorCode::Conflict,
                 "expected_users: the queues hold more data than is allowed for that number of users",
             )
             .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
-            error => self.level_failure(error, Level::V0_4),
+            error => self.level_failure(error, Level::SIZING),
         })?;
         // File settings from before level 6 have the default quota of that time.
         let upload = self.chat().upload;

@@ -48,7 +48,7 @@ impl Node {
                 .consensus
                 .configure(&Command::SetBackend(old, new).into())
                 .await;
-            changed.map_err(|error| self.level_failure(error, Level::V0_3))?;
+            changed.map_err(|error| self.level_failure(error, Level::STORE))?;
         }
         for database in kept {
             warn!(

@@ -40,9 +40,9 @@ impl Node {
         let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
         if let Some(bucket) = &mut new.bucket {
             // A member of an older release cannot read settings with these fields.
-            if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::V0_4 {
+            if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::BUCKET_OPTIONS {
                 let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
-                let mut error = self.level_failure(refused, Level::V0_4);
+                let mut error = self.level_failure(refused, Level::BUCKET_OPTIONS);
                 error.message = format!(
                     "upload.bucket: a prefix or a CA cannot be used yet: {}",
                     error.message
@@ -55,7 +55,9 @@ impl Node {
             }
         }
         let total_bytes = match new.total_limit() {
-            Some(_) if new.total_bytes.is_none() && level >= Level::V0_4 => DEFAULT_QUOTA,
+            Some(_) if new.total_bytes.is_none() && level >= Level::UPLOAD_SIZED_QUOTA => {
+                DEFAULT_QUOTA
+            }
             limit => limit.unwrap_or(u64::MAX),
         };
         // The same settings had lower defaults in earlier releases.

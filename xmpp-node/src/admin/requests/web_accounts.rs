@@ -87,7 +87,9 @@ impl Node {
     }
 
     async fn change_web_account(&self, command: Command) -> Result<(), AdminError> {
-        let done = self.configure_at_level(&command.into(), Level::V0_4).await;
+        let done = self
+            .configure_at_level(&command.into(), Level::WEB_ACCOUNTS)
+            .await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
                 ErrorCode::Conflict,
@@ -99,7 +101,7 @@ impl Node {
                 "name: another request has just changed this web account",
             )
             .with_fix("check `xmpp web list`, and try again"),
-            error => self.level_failure(error, Level::V0_4),
+            error => self.level_failure(error, Level::WEB_ACCOUNTS),
         })?;
         self.write_web_accounts().await;
         Ok(())

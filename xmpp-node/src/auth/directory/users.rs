@@ -150,7 +150,7 @@ impl Users<'_> {
     /// Whether this is a local account that the next person with its name would take over.
     pub(super) fn needs_mark(&self, local: &str) -> bool {
         let (address, router) = (self.address(local), self.applied.router());
-        router.level() >= Level::V0_4
+        router.level() >= Level::LOCAL_ACCOUNTS
             && accounts::account(&router, &address).is_some_and(|it| it.subject.is_none())
             && local_accounts::mark(&router, &address) == Some(&Mark::Unmarked)
     }

@@ -99,7 +99,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 /// The index of the last entry whose erasure must leave the disk at once. No later snapshot has that data.
 fn erased_at(router: &Router) -> u64 {
-    match router.level() >= Level::V0_4 {
+    match router.level() >= Level::SCRUBBING {
         true => incarnation::removed_at(router),
         false => journal(router).erased_at(),
     }

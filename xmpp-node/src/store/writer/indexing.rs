@@ -71,7 +71,7 @@ impl Indexing {
         if !self.has_work || began < self.next {
             return None;
         }
-        if store.applied.router().level() < Level::V0_4 {
+        if store.applied.router().level() < Level::ARCHIVE_INDEX {
             self.next = began + RETRY;
             return None;
         }

@@ -179,7 +179,7 @@ pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -
     };
     match store::is_on(router) {
         true if stanza.kind == Kind::Message && has_id() => None,
-        _ if router.level() >= Level::V0_4 && has_own_id(router, user, stanza) => None,
+        _ if router.level() >= Level::SINGLE_STANZA_ID && has_own_id(router, user, stanza) => None,
         _ if settings(router).is_on => Some(client.name.domain()),
         _ => Some(user),
     }
@@ -205,7 +205,7 @@ fn has_own_id(router: &Router, user: &str, stanza: &RoutedStanza) -> bool {
 /// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could archive it. From level 6 on, the store
 /// counts rows instead.
 pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-    if cx.level() >= Level::V0_4 {
+    if cx.level() >= Level::ARCHIVE_ROW_QUOTA {
         return None;
     }
     let (client, today) = (cx.jid_of(envelope.sender)?, cx.now() / (24 * HOUR));

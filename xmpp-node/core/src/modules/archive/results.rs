@@ -227,7 +227,7 @@ fn message(
         .from()
         .zip(request.to())
         .ok_or(StanzaCondition::BadRequest)?;
-    let owner = BareJid::of(&archive).filter(|_| level >= Level::V0_4);
+    let owner = BareJid::of(&archive).filter(|_| level >= Level::ARCHIVE_RENAMED_OWNERS);
     let text = owner.map_or_else(|| row.data.clone(), |it| message_of(it, row));
     let message = str::from_utf8(&text.0).map_err(|_| StanzaCondition::InternalServerError)?;
     let delay = element("delay")

@@ -262,7 +262,7 @@ pub(super) fn check_budget(
     more: u64,
 ) -> Result<(), StanzaCondition> {
     let budget = cx.budget(THIS);
-    if cx.level() >= Level::V0_4 && budget.used + more > budget.limit / 4 * 3 {
+    if cx.level() >= Level::SHARES && budget.used + more > budget.limit / 4 * 3 {
         let bytes = conference(cx, room).map_or(0, |it| it.tally(room).bytes);
         check_share(cx, room, bytes + more, MINIMAL)?;
     }

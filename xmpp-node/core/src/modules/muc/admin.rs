@@ -62,7 +62,7 @@ pub(super) fn handle_admin_get(
         // (XEP-0045, 9.5).
         let open = room.settings.members_only
             && wanted >= Affiliation::Member
-            && (room.settings.shows_addresses || router.level().is_legacy());
+            && (room.settings.shows_addresses || router.level() < Level::PRIVATE_MEMBER_LISTS);
         if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
             return Err(StanzaCondition::Forbidden);
         }
@@ -147,7 +147,8 @@ fn nicks_to_reserve(
     items: &[Child<'_>],
 ) -> Result<Vec<(String, String)>, StanzaCondition> {
     let mut nicks: Vec<(String, String)> = Vec::new();
-    let Some(room) = find_room(cx, request.room).filter(|_| cx.level() >= Level::V0_3) else {
+    let Some(room) = find_room(cx, request.room).filter(|_| cx.level() >= Level::NICKS_BY_ADMINS)
+    else {
         return Ok(nicks);
     };
     for (change, item) in changes.iter().zip(items) {
@@ -181,9 +182,9 @@ fn permitted(
     let nick = item.value("nick");
     let target = nick.as_deref().and_then(|nick| room.occupants.get(nick));
     if let Some(role) = item.value("role") {
-        let interop = cx.level() >= Level::V0_3;
+        let is_strict = cx.level() >= Level::STRICT_ROLE_CHANGES;
         // An item changes either a role or an affiliation (XEP-0045, 17.4).
-        let is_clear = !interop || item.attribute("affiliation").is_none();
+        let is_clear = !is_strict || item.attribute("affiliation").is_none();
         let role = Role::from_name(&role).filter(|_| is_clear).ok_or(bad)?;
         let actor = request.own_nick(cx);
         let actor = actor.and_then(|actor| room.occupants.get(actor));
@@ -194,7 +195,7 @@ fn permitted(
         let theirs = target.affiliation(cx, request.room);
         own.may_change_role(theirs, target.role, role)?;
         // Nobody takes the voice of an equal (XEP-0045, 8.4).
-        if interop && role == Role::Visitor && theirs >= own {
+        if is_strict && role == Role::Visitor && theirs >= own {
             return Err(StanzaCondition::NotAllowed);
         }
         return Ok(Change::Role(nick.unwrap_or_default().into_owned(), role));
@@ -303,7 +304,8 @@ pub(super) fn announce_affiliation(
     new: Affiliation,
     reason: &str,
 ) {
-    let Some(room) = find_room(cx, name).filter(|_| cx.level() >= Level::V0_4) else {
+    let Some(room) = find_room(cx, name).filter(|_| cx.level() >= Level::ABSENT_AFFILIATIONS)
+    else {
         return;
     };
     let mut occupants = room.occupants.values();

@@ -1,4 +1,4 @@
-//! Blocklists (XEP-0191) in what rooms send, from [`Level::V0_3`] on.
+//! Blocklists (XEP-0191) in what rooms send, from [`Level::ROOM_BLOCKLISTS`] on.
 //!
 //! A user who blocks an occupant sees it leave, and gets nothing more from it. A user who blocks a room, or the domain of the rooms,
 //! leaves. A real JID never matches here: a user could otherwise find out who is behind a nick.
@@ -15,7 +15,7 @@ use crate::stanza::RoutedStanza;
 
 /// Whether a recipient has blocked the JID from which a room sends this stanza.
 pub(super) fn is_blocked_by(router: &Router, to: Recipient<'_>, stanza: &RoutedStanza) -> bool {
-    router.level() >= Level::V0_3
+    router.level() >= Level::ROOM_BLOCKLISTS
         && blocklists::is_used(router)
         && stanza
             .from()
@@ -65,7 +65,7 @@ fn clients(router: &Router, user: BareJid<'_>) -> Vec<(SessionId, Jid)> {
     let sessions = router
         .sessions_of(user)
         .into_iter()
-        .filter(|_| router.level() >= Level::V0_3);
+        .filter(|_| router.level() >= Level::ROOM_BLOCKLISTS);
     sessions
         .filter_map(|id| Some((id, router.jid_of(id)?)))
         .collect()

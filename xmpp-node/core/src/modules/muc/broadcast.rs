@@ -131,7 +131,7 @@ pub(super) fn absent(address: &str, codes: &[u16]) -> RoutedStanza {
 
 /// Whether an occupant's own presence has its real address even if the room hides those of others.
 pub(super) fn sees_own_address(router: &Router) -> bool {
-    router.level() >= Level::V0_4
+    router.level() >= Level::OWN_REAL_JID
 }
 
 /// One element for each status code.

@@ -51,7 +51,10 @@ pub(crate) fn serve(
     if cx.level() < Level::ROOMS {
         return Err(ConfigureError::LevelTooLow);
     }
-    if let Some(new) = service.as_ref().filter(|_| cx.level() >= Level::V0_4) {
+    if let Some(new) = service
+        .as_ref()
+        .filter(|_| cx.level() >= Level::DEFAULT_ROOM_SERVICE)
+    {
         make_default(cx, &new.domain);
     }
     let domain = service.as_ref().map(|service| service.domain.as_str());

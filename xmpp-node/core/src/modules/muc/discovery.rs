@@ -39,7 +39,7 @@ pub(super) fn handle_service_stanza(
         ns::DISCO_INFO => {
             let known = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::MUC, ns::PING];
             let more = has_guards(router).then_some(ns::OCCUPANT_ID);
-            let pages = (router.level() >= Level::V0_3).then_some(ns::RESULT_SET);
+            let pages = (router.level() >= Level::ROOM_LIST_PAGES).then_some(ns::RESULT_SET);
             let added = router.features(Entity::RoomService);
             let known = features(known.into_iter().chain(more).chain(pages).chain(added));
             element("query")
@@ -60,7 +60,7 @@ pub(super) fn handle_service_stanza(
             });
             let rooms: Vec<_> = rooms.collect();
             let names: Vec<&str> = rooms.iter().map(|(jid, _)| jid.local()).collect();
-            let (range, set) = if router.level().is_legacy() {
+            let (range, set) = if router.level() < Level::ROOM_LIST_PAGES {
                 (0..names.len().min(LISTED), Xml::default())
             } else {
                 page(&names, stanza)?
@@ -183,7 +183,7 @@ pub(super) fn describe_room(
     ]);
     // Unlike the identity, this field is empty if the room has no name.
     let name = text("muc#roomconfig_roomname", "Name").value(&settings.name);
-    let form = form.with((router.level() >= Level::V0_4).then_some(name));
+    let form = form.with((router.level() >= Level::ROOM_NAME_FIELD).then_some(name));
     let content = [
         identity(title(request.room, room)),
         features,

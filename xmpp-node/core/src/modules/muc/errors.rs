@@ -1,7 +1,7 @@
 //! Errors with which occupants answer messages and presences.
 //!
 //! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
-//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::V0_3`] on, so is a
+//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::GHOST_CLIENTS`] on, so is a
 //! client that answers like that, or by an error without a condition. Other errors to a nick reach that occupant like a private message.
 //!
 //! A remote server answers `service-unavailable` for a client that it does not know (RFC 6121, 8.5.3.2.1), so that removes a remote occupant too.
@@ -43,7 +43,7 @@ pub(super) fn handle_error(
         UNDELIVERED.contains(&it.name) || is_remote && it.name == "service-unavailable"
     };
     let at_bridge = !is_remote && occupant.is_some_and(|it| it.session.is_none());
-    let is_ghost = if cx.level().is_legacy() {
+    let is_ghost = if cx.level() < Level::GHOST_CLIENTS {
         at_bridge && conditions.any(is_undelivered)
     } else {
         conditions

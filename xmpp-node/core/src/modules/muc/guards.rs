@@ -31,7 +31,7 @@ pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_
     only.is_none_or(|only| { let room = router.state(THIS).root(room);
  only == room.local()
                 // JavaScript writes a capital sigma at the end of a word as a final sigma.
-|| router.level() >= Level::V0_3 && percent_encoded(only) == room.local().replace("%cf%82", "%cf%83")
+|| router.level() >= Level::FINAL_SIGMA && percent_encoded(only) == room.local().replace("%cf%82", "%cf%83")
         })
 }
 
@@ -79,7 +79,7 @@ pub(super) fn admitted_as(router: &Router, room: BareJid<'_>, address: &Jid) -> 
 
 /// Whether the membership of this address stands for users. That of a bridge's domain is the bridge's own.
 pub(super) fn is_user_domain(router: &Router, address: &str) -> bool {
-    router.level() >= Level::V0_4
+    router.level() >= Level::MEMBER_DOMAINS
         && (router.is_local(address) || !address.contains('@') && router.is_remote(address))
 }
 

@@ -88,7 +88,7 @@ fn invite(
         // Clients look the inviter up in the roster. A room that hides real JIDs reveals one only to a future moderator.
         let sees_real_jid = settings.shows_addresses
             || cx.state(THIS).affiliation(address, to.bare_str()) >= Affiliation::Admin;
-        let from = match sees_real_jid && cx.level() >= Level::V0_4 {
+        let from = match sees_real_jid && cx.level() >= Level::NAMED_INVITERS {
             true => request.from.as_str(),
             false => inviter.as_str(),
         };
@@ -104,7 +104,7 @@ fn invite(
             + fallbacks(cx, request, from, &settings.password)
     };
     let payloads: Vec<Xml> = invitations.iter().zip(&invited).map(payload).collect();
-    let is_dropped = |child: &Child<'_>| match cx.level() >= Level::V0_4 {
+    let is_dropped = |child: &Child<'_>| match cx.level() >= Level::INVITATION_CONTENT_CHECK {
         true => is_forged(cx, child),
         false => is_ours(cx, child),
     };
@@ -112,7 +112,8 @@ fn invite(
     let kept: String = kept.map(|it| it.whole).collect();
     // Modules read each invitation again on its way.
     let copied = kept.len() + request.stanza.tag_len as usize;
-    if cx.level() >= Level::V0_4 && copied * (invited.len() - 1) > COPIED_BYTES {
+    if cx.level() >= Level::INVITATION_CONTENT_CHECK && copied * (invited.len() - 1) > COPIED_BYTES
+    {
         return Ok(Outcome::Explained(
             StanzaCondition::NotAcceptable,
             "The message is too large for so many invitations. Send them one by one",
@@ -134,8 +135,8 @@ fn invite(
         }
     }
     let stanzas = invited.iter().zip(&payloads).map(|(to, payload)| {
-        let is_blocked =
-            cx.level() >= Level::V0_3 && blocklists::has_blocked(cx, to.as_str(), &inviter);
+        let is_blocked = cx.level() >= Level::ROOM_BLOCKLISTS
+            && blocklists::has_blocked(cx, to.as_str(), &inviter);
         let stanza = request
             .stanza
             .with_content(address.as_str(), to.as_str(), [payload, &kept]);
@@ -148,7 +149,7 @@ fn invite(
 /// A direct invitation (XEP-0249) and a body, for clients that do not know mediated invitations. The sender's own take precedence.
 fn fallbacks(router: &Router, request: &RoomRequest<'_>, inviter: &str, password: &str) -> Xml {
     let mut added = Xml::default();
-    if router.level() < Level::V0_4 {
+    if router.level() < Level::NAMED_INVITERS {
         return added;
     }
     let (room, stanza) = (request.room, request.stanza);
@@ -218,7 +219,7 @@ fn find_inviter<'a>(router: &Router, room: &'a Room, jid: &Jid) -> Option<&'a Oc
     let all = room.occupants.values();
     let own = all.filter(|it| it.address.bare_str() == jid.bare_str());
     own.min_by_key(|it| it.address != *jid)
-        .filter(|_| router.level() >= Level::V0_4)
+        .filter(|_| router.level() >= Level::NAMED_INVITERS)
 }
 
 /// A visitor asks for the right to speak, or a moderator grants it.

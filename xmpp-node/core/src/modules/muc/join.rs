@@ -26,7 +26,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
 use crate::modules::destroyed_rooms;
 use crate::ns;
-use crate::router::{Effects, Party, Router, Session};
+use crate::router::{Effects, Level, Party, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -44,7 +44,9 @@ pub(super) fn join(
     let x = children.find(|child| child.is("x", ns::MUC));
     let x = match x {
         Some(x) => x,
-        None if cx.level().is_legacy() => return Err(StanzaCondition::ItemNotFound),
+        None if cx.level() < Level::KICK_OF_ABSENT_CLIENTS => {
+            return Err(StanzaCondition::ItemNotFound);
+        }
         // Clients act on a kick, but not on an error (XEP-0045, 7.2.18).
         None => {
             let from = format!("{}/{wanted}", request.room);

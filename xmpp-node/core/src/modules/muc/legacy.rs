@@ -5,7 +5,7 @@ use crate::router::Level;
 
 /// Three fields were announced as text, although XEP-0045 registers them as lists.
 pub(super) fn list_field(level: Level, field: Field) -> Field {
-    if level.is_legacy() {
+    if level < Level::ROOM_FORM_LISTS {
         field.into_text()
     } else {
         field
@@ -14,7 +14,7 @@ pub(super) fn list_field(level: Level, field: Field) -> Field {
 
 /// The label from XEP-0045, or the one that was sent below level 6.
 pub(super) fn label(level: Level, standard: &'static str, earlier: &'static str) -> &'static str {
-    if level >= Level::V0_4 {
+    if level >= Level::ROOM_FORM_LABELS {
         standard
     } else {
         earlier
@@ -23,7 +23,7 @@ pub(super) fn label(level: Level, standard: &'static str, earlier: &'static str)
 
 /// Restores the labels that the configuration form has below level 6.
 pub(super) fn with_labels(level: Level, form: DataForm) -> DataForm {
-    if level >= Level::V0_4 {
+    if level >= Level::ROOM_FORM_LABELS {
         return form;
     }
     form.relabeled(|label| {

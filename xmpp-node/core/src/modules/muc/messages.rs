@@ -98,12 +98,12 @@ fn handle_groupchat(
         .get(nick)
         .map_or(Role::None, |occupant| occupant.role);
     let body = request.stanza.has_plain_child("body");
-    let interop = cx.level() >= Level::V0_3;
+    let is_current = cx.level() >= Level::ROOM_THREADS_AND_HINTS;
     // A subject with a thread is that of the thread (XEP-0045, 8.1).
     let changes_subject = !body
         && request.stanza.has_plain_child("subject")
-        && !(interop && request.stanza.has_plain_child("thread"));
-    let hint = |name: &str| interop && request.stanza.has_child(name, ns::HINTS);
+        && !(is_current && request.stanza.has_plain_child("thread"));
+    let hint = |name: &str| is_current && request.stanza.has_child(name, ns::HINTS);
     let kept = (body || hint("store"))
         && !room.traits.isolated
         && !hint("no-store")
@@ -177,10 +177,11 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
                 _ => router.state(THIS).serves(from.domain()),
             })
         }
-        _ if router.level() >= Level::V0_3 && claims_moderation(child) => true,
+        _ if router.level() >= Level::FORGED_MODERATION_CHECK && claims_moderation(child) => true,
         // Clients trust a result of the archive by the bare JID of its sender.
         Some(namespace)
-            if router.level() >= Level::V0_4 && namespace.starts_with("urn:xmpp:mam:") =>
+            if router.level() >= Level::FORGED_RESULT_CHECK
+                && namespace.starts_with("urn:xmpp:mam:") =>
         {
             true
         }

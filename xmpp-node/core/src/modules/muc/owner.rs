@@ -127,7 +127,8 @@ pub(super) fn configure_room(
         end_if_empty(cx, name);
     }
     // Conversations learns only from this message that its new group is private.
-    let is_announced = locked.is_some_and(|is_first| !is_first || cx.level() >= Level::V0_4);
+    let is_announced =
+        locked.is_some_and(|is_first| !is_first || cx.level() >= Level::FIRST_CONFIGURATION_NOTICE);
     if is_announced && !codes.is_empty() {
         let payload = element("x").ns(ns::MUC_USER).child(statuses(&codes));
         let attributes = [("from", name.as_str()), ("type", "groupchat")];

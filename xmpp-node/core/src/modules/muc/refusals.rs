@@ -62,7 +62,7 @@ pub(super) fn refusal_text(
     request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Option<&'static str> {
-    if router.level().is_legacy() || request.stanza.kind != Kind::Presence {
+    if router.level() < Level::ROOM_ERROR_DETAILS || request.stanza.kind != Kind::Presence {
         return None;
     }
     match (condition, find_room(router, request.room)) {
@@ -83,5 +83,6 @@ pub(super) fn refusal_text(
 /// Whether a nick is refused because nobody could read it (XEP-0045, 17.1). Normalisation has made U+0020 of all other
 /// spaces, and has refused what is invisible, except for the blank of Braille.
 pub(super) fn is_blank(router: &Router, nick: &str) -> bool {
-    router.level() >= Level::V0_3 && nick.chars().all(|it| matches!(it, ' ' | '\u{2800}'))
+    router.level() >= Level::BLANK_NICK_CHECK
+        && nick.chars().all(|it| matches!(it, ' ' | '\u{2800}'))
 }

@@ -57,7 +57,7 @@ pub(super) fn register(
     let old = room.nick_reserved_for(request.bare()).map(str::to_owned);
     if query.child("remove").is_some() {
         let own = request.affiliation(cx);
-        let is_registered = cx.level() >= Level::V0_4 && own >= Affiliation::Member;
+        let is_registered = cx.level() >= Level::UNREGISTER_MEMBERS && own >= Affiliation::Member;
         if is_registered && own == Affiliation::Member {
             let none = Affiliation::None;
             change_affiliation(cx, request.room, request.bare(), none, ("", ""));

@@ -243,7 +243,8 @@ impl Room {
     /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
     #[must_use]
     pub fn is_locked(&self, level: Level, now: u64) -> bool {
-        self.locked && (level.is_legacy() || now < self.created.saturating_add(LOCKED_MS))
+        self.locked
+            && (level < Level::ROOM_LOCK_TIMEOUT || now < self.created.saturating_add(LOCKED_MS))
     }
 
     /// The bytes that the room counts for.

@@ -74,7 +74,8 @@ impl RoomService {
     }
 
     pub(super) fn may_create(&self, router: &Router, sender: &Jid) -> bool {
-        let by_domain = !router.level().is_legacy() && router.is_local(sender.domain());
+        let by_domain =
+            router.level() >= Level::ROOM_CREATOR_DOMAINS && router.is_local(sender.domain());
         let names = |it: &String| it == sender.bare_str() || by_domain && it == sender.domain();
         let is_named = self.creators.iter().any(names) || self.is_owner(sender.bare_str());
         (self.creators.is_empty() || is_named) && !router.is_remote(sender.domain())
@@ -98,7 +99,9 @@ pub(super) fn shared_service<'a>(router: &'a Router, domain: &str) -> Option<&'a
         let all = router.room_services();
         all.filter(|it| !erasure::is_suspended(router, &it.domain))
     };
-    if router.level() < Level::V0_4 || all().any(|it| router.domain_above(&it.domain) == domain) {
+    if router.level() < Level::SHARED_ROOM_SERVICE
+        || all().any(|it| router.domain_above(&it.domain) == domain)
+    {
         return None;
     }
     let names = |list: &[String]| list.iter().any(|it| it == domain);

@@ -1,4 +1,4 @@
-//! Several clients of one user under one nick (XEP-0045, 7.2.8), from [`Level::V0_3`] on.
+//! Several clients of one user under one nick (XEP-0045, 7.2.8), from [`Level::SHARED_NICKS`] on.
 //!
 //! Others see one occupant, with the presence of the client that sent one last. Each client gets all that the occupant is
 //! told. A client enters, leaves and changes its nick by itself, while a kick or a ban removes all of them.
@@ -120,7 +120,7 @@ impl Occupant {
 /// Whether the sender may share this nick with the clients that have it.
 pub(super) fn shares_nick(router: &Router, request: &RoomRequest<'_>, nick: &str) -> bool {
     let holder = own_occupant(router, request, nick);
-    router.level() >= Level::V0_3
+    router.level() >= Level::SHARED_NICKS
         && holder.is_some_and(|it| it.session.is_some() || is_remote(router, &it.address))
 }
 
@@ -158,7 +158,8 @@ pub(super) fn hand_over(cx: &mut Effects<'_>, user: BareJid<'_>, item: &Item) ->
             .session
             .filter(|_| occupant.address.entity() == Some(user))
     });
-    let heir = heir.filter(|_| cx.level() >= Level::V0_3 && item.stanza.kind == Kind::Message);
+    let heir =
+        heir.filter(|_| cx.level() >= Level::SHARED_NICKS && item.stanza.kind == Kind::Message);
     heir.is_some_and(|heir| cx.requeue(heir, item.clone()).is_ok())
 }
 

@@ -22,7 +22,7 @@ impl Router {
     /// A room from before level 6 belongs to its owner, if it has only one. It visits all rooms.
     #[must_use]
     pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
-        let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::V0_4 {
+        let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::ROOM_CREATORS {
             true => creator(self, *room).name() == name,
             false => sole_owner(self, *room).name() == name,
         };
@@ -83,7 +83,7 @@ pub(super) fn adopt_rooms(cx: &mut Effects<'_>) {
 }
 
 pub(super) fn set_creator(cx: &mut Effects<'_>, room: BareJid<'_>, new: Party) {
-    if cx.level() < Level::V0_4 {
+    if cx.level() < Level::ROOM_CREATORS {
         return;
     }
     let (old, bytes) = (
@@ -222,7 +222,7 @@ pub(super) fn claim_member(
     cx: &Effects<'_>,
     request: &RoomRequest<'_>,
 ) -> Result<(), StanzaCondition> {
-    if cx.level() < Level::V0_4 || request.affiliation(cx) >= Affiliation::Admin {
+    if cx.level() < Level::SHARES || request.affiliation(cx) >= Affiliation::Admin {
         return Ok(());
     }
     let root = cx.state(THIS).root(request.room);

@@ -75,7 +75,7 @@ pub(super) fn hold_rooms_of(cx: &mut Effects<'_>, client: &Jid) {
 
 /// Ends the empty temporary rooms that a removed user has held, or in which it has an affiliation.
 pub(super) fn end_kept_rooms(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    if cx.level() < Level::V0_4 {
+    if cx.level() < Level::INCARNATIONS {
         return;
     }
     let held = release(cx, user.as_str());

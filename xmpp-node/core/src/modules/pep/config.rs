@@ -251,7 +251,7 @@ impl Config {
                 self.max_items = number.min(ITEMS.into()) as u16;
             }
             "pubsub#persist_items" => self.retention = Retention::new(flag()?, self.lifetime()),
-            ITEM_EXPIRE if level >= Level::V0_4 => {
+            ITEM_EXPIRE if level >= Level::PEP_EXPIRY => {
                 self.retention = Retention::new(self.persists(), lifetime(value)?);
             }
             "pubsub#deliver_notifications" => self.notifies = flag()?,
@@ -324,7 +324,7 @@ impl Config {
             .value(seconds.as_deref().unwrap_or("max"));
         DataForm::form(NODE_CONFIG, "Settings of the node")
             .with(fields)
-            .with((level >= Level::V0_4).then_some(expiry))
+            .with((level >= Level::PEP_EXPIRY).then_some(expiry))
             .xml()
     }
 }

@@ -359,7 +359,7 @@ fn text(collection: Option<Collection>, payload: &Payload) -> Text {
 
 fn fields(config: &Config) -> BTreeMap<String, Vec<String>> {
     // Importers that lack expiry need not see the field.
-    let level = config.lifetime().map_or(Level::V0_3, |_| Level::V0_4);
+    let level = config.lifetime().map_or(Level::PEP, |_| Level::PEP_EXPIRY);
     let form = config.form(level, []);
     let fields = parsed(&form).into_iter().flat_map(|it| it.children());
     let fields = fields.filter_map(|field| {

@@ -57,7 +57,7 @@ impl Failure {
 /// Acts on an answer, if it comes from the app server of the registration that its id names.
 pub(super) fn take_answer(cx: &mut Effects<'_>, stanza: &RoutedStanza) -> Option<()> {
     let (user, number) = answered(cx, stanza)?;
-    match cx.level() >= Level::V0_4 {
+    match cx.level() >= Level::PUSH_ANSWERS {
         true => take(cx, user.entity()?, number, stanza),
         false => legacy::take_answer(cx, user.entity()?, number, stanza),
     }

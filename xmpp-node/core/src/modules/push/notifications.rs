@@ -155,7 +155,7 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
     if let Some((user, registration)) =
         find(cx, number).filter(|(user, _)| is_on(cx) && !is_disabled(cx, user))
     {
-        let notice = (cx.level() >= Level::V0_4).then_some(notice);
+        let notice = (cx.level() >= Level::PUSH_EXTENSIONS).then_some(notice);
         let (service, request) = (
             registration.service.clone(),
             registration.notification(user.domain(), cx.position(), notice),
@@ -167,7 +167,7 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
 }
 
 fn is_disabled(router: &Router, user: &Jid) -> bool {
-    router.level() >= Level::V0_4
+    router.level() >= Level::PUSH_RECIPIENTS
         && accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some())
 }
 

@@ -23,7 +23,7 @@ pub struct Disk {
 /// Whether a node whose store has this size must report its disk. No share is smaller than one daily quota.
 #[must_use]
 pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
-    router.level() >= Level::V0_4
+    router.level() >= Level::SHARES
         && (used > daily_quota(router) || !router.usage().disks.is_empty())
 }
 

@@ -119,7 +119,8 @@ pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
 /// The queue of a bridge can pass to other sessions.
 pub(super) fn may_defer(router: &Router, session: SessionId) -> bool {
     let session = router.session(session);
-    router.level() >= Level::V0_4 && session.is_some_and(|it| it.kind() != SessionKind::Bridge)
+    router.level() >= Level::DEFERRED_REPLIES
+        && session.is_some_and(|it| it.kind() != SessionKind::Bridge)
 }
 
 /// Queues a [`Deferred`] for the lookup with this number. Returns whether there was space.

@@ -91,7 +91,7 @@ fn request(
         .jid_of(envelope.sender)
         .filter(|it| match envelope.origin.is_client() {
             true => !cx.is_temporary(envelope.sender),
-            false => cx.level() >= Level::V0_4 && cx.bridge(it.domain()).is_some(),
+            false => cx.level() >= Level::BRIDGE_UPLOADS && cx.bridge(it.domain()).is_some(),
         });
     let sender = sender.ok_or_else(|| {
         refusal(

@@ -71,7 +71,7 @@ impl Router {
         context: &mut Context,
         observer: &mut dyn Observer,
     ) -> Result<(), Malformed> {
-        if self.level < Level::V0_4 {
+        if self.level < Level::FEDERATION {
             return Ok(());
         }
         let (access, id) = (

@@ -9,7 +9,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::{NodeRun, Session, SessionId};
-use crate::router::{ApplyEvent, Context, Router};
+use crate::router::{ApplyEvent, Context, Level, Router};
 
 /// The requests that a client may have open at once. So a request confirms the responses to those this far before it.
 pub const OPEN_REQUESTS: u64 = 2;
@@ -101,7 +101,7 @@ impl Router {
         step: Poll,
         context: &mut Context,
     ) {
-        let is_legacy = self.level.is_legacy();
+        let is_legacy = self.level < Level::BOSH;
         let Some(session) = self
             .served(id, at, stream)
             .filter(|it| it.is_client() && !is_legacy)

@@ -31,7 +31,7 @@ pub(super) fn use_administration(place: &mut Place) {
 
 #[test]
 fn each_user_of_a_name_has_its_own_occupant_id_from_level_6_on() {
-    for (level, is_new) in [(Level::V0_3, false), (Level::V0_4, true)] {
+    for (level, is_new) in [(Level(5), false), (Level(6), true)] {
         let mut place = Place::with_room(&["ann"]);
         place.harness.router.level = level;
         let ids = |place: &Place| {
@@ -64,7 +64,7 @@ fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
         Some(remove_service.into()),
         Some(serve("other.example.test")),
     ] {
-        for level in [Level::V0_3, Level::V0_4] {
+        for level in [Level(5), Level(6)] {
             let mut place = Place::with_room(&["ann"]);
             place.harness.router.level = level;
             let end_session = Command::Detach {
@@ -77,7 +77,7 @@ fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
                 .propose(2, command.as_ref().unwrap_or(&end_session));
             let (router, index) = (&place.harness.router, place.harness.index);
             assert_eq!(router.rooms().count(), 0, "{command:?}");
-            let is_requested = command.is_some() && level == Level::V0_4;
+            let is_requested = command.is_some() && level == Level(6);
             assert_eq!(
                 incarnation::removed_at(router),
                 if is_requested { index } else { 0 },
@@ -97,7 +97,7 @@ fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
     };
     let mut place = contacts::Place::new();
     place.harness.twins = None;
-    place.harness.router.level = Level::V0_4;
+    place.harness.router.level = Level(6);
     let names: Vec<String> = (0..1100).map(|it| format!("a{it}")).collect();
     // They are in one entry, because the harness checks all users after each.
     let commands: Vec<_> = names.iter().map(|it| put(it.as_str()).encode()).collect();

@@ -158,7 +158,7 @@ fn a_held_message_and_its_carbon_reach_different_clients_after_the_best_resource
 
 #[test]
 fn without_a_store_or_below_level_6_messages_stay_in_memory() {
-    let below = Post::of(Place::new().at_level(Level::V0_3));
+    let below = Post::of(Place::new().at_level(Level(5)));
     for mut post in [below, Post(Place::new(), Model::default())] {
         post.write("ann", DAN, 0..3);
         assert_eq!(post.router().deadline(), None);
@@ -177,7 +177,7 @@ fn without_a_store_or_below_level_6_messages_stay_in_memory() {
 
 #[test]
 fn a_migration_continues_from_a_snapshot() {
-    let mut post = Post::of(Place::new().at_level(Level::V0_3));
+    let mut post = Post::of(Place::new().at_level(Level(5)));
     post.0.harness.wait(0);
     for number in 0..300 {
         let put = Command::PutUser {

@@ -192,7 +192,7 @@ fn a_registration_ends_by_request_or_by_newer_ones() {
 
 #[test]
 fn at_level_5_a_notification_is_empty_and_eight_errors_end_a_registration() {
-    let mut place = registered().at_level(Level::V0_3);
+    let mut place = registered().at_level(Level(5));
     for kind in ["wait"; 9].into_iter().chain(["cancel"; 8]) {
         write(&mut place, "<body>b</body>");
         let request = one(notified(&mut place));

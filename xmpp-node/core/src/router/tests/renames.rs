@@ -385,7 +385,7 @@ fn each_obstacle_refuses_the_rename_and_changes_nothing() {
     assert_eq!(run(&mut place, late), Err(ConfigureError::Changed));
     let early = command(&place.harness.router, "ann", free);
     assert_eq!(
-        run(&mut place.at_level(Level::V0_3), early),
+        run(&mut place.at_level(Level(5)), early),
         Err(ConfigureError::LevelTooLow)
     );
 }

@@ -139,10 +139,10 @@ fn a_phone_whose_node_fails_sleeps_too() {
 
 #[test]
 fn a_phone_that_is_detached_when_the_level_rises_sleeps_too() {
-    let mut phone = Phone::at(Level::V0_3);
+    let mut phone = Phone::at(Level(5));
     phone.detach(DEFAULT_DETACH_SECONDS);
     assert!(!phone.is_asleep());
-    let raise = Command::Raise { to: Level::V0_4 };
+    let raise = Command::Raise { to: Level(6) };
     phone.0.harness.propose(1, &raise);
     assert!(phone.is_asleep());
 }
@@ -150,12 +150,12 @@ fn a_phone_that_is_detached_when_the_level_rises_sleeps_too() {
 #[test]
 fn a_configured_resumption_timeout_holds_unless_the_push_timeout_is_set() {
     for (level, timeout, seconds, sleeps) in [
-        (Level::V0_4, None, DEFAULT_DETACH_SECONDS, true),
-        (Level::V0_3, None, DEFAULT_DETACH_SECONDS, false),
-        (Level::V0_4, None, 600, false),
-        (Level::V0_4, Some(900), 30, true),
-        (Level::V0_4, Some(900), 0, false),
-        (Level::V0_4, Some(0), DEFAULT_DETACH_SECONDS, false),
+        (Level(6), None, DEFAULT_DETACH_SECONDS, true),
+        (Level(5), None, DEFAULT_DETACH_SECONDS, false),
+        (Level(6), None, 600, false),
+        (Level(6), Some(900), 30, true),
+        (Level(6), Some(900), 0, false),
+        (Level(6), Some(0), DEFAULT_DETACH_SECONDS, false),
     ] {
         let mut phone = Phone::new();
         let set = sleep::Command::SetTimeout(timeout).into();

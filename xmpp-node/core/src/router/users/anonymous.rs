@@ -208,8 +208,9 @@ impl Router {
         let Some(name) = self.served(id, at, stream).map(|it| it.name.clone()) else {
             return;
         };
-        let is_valid =
-            self.level >= Level::V0_3 && self.is_temporary(id) && name.domain() == claims.domain;
+        let is_valid = self.level >= Level::TOKEN_CLAIMS
+            && self.is_temporary(id)
+            && name.domain() == claims.domain;
         let Some(jid) = name.entity().filter(|_| is_valid) else {
             return;
         };

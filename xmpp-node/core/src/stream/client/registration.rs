@@ -137,7 +137,9 @@ impl Reply {
 
 impl ClientStream {
     fn accepts_registration(&self) -> bool {
-        self.server.level >= Level::V0_4 && self.passwords && self.directory == Directory::Off
+        self.server.level >= Level::INVITATIONS
+            && self.passwords
+            && self.directory == Directory::Off
     }
 
     /// The stream features for registration.
@@ -150,7 +152,7 @@ impl ClientStream {
 
     /// Whether an element before the login is for [`Self::register`].
     pub(super) fn is_registration(&self, element: &Element) -> bool {
-        self.server.level >= Level::V0_4
+        self.server.level >= Level::INVITATIONS
             && element.is("iq", ns::CLIENT)
             && element.children().any(|(name, namespace)| {
                 matches!(

@@ -72,7 +72,7 @@ impl ClientStream {
     /// A domain that has only anonymous users gains nothing by SASL2.
     pub(super) fn offers_sasl2(&self) -> bool {
         let has_accounts = self.passwords || self.directory != Directory::Off;
-        has_accounts && self.server.level >= Level::V0_4
+        has_accounts && self.server.level >= Level::SASL2
     }
 
     /// The stream feature, or nothing. A client that polls by HTTP is offered neither XEP-0198 nor XEP-0352.

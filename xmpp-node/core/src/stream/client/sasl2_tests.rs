@@ -91,12 +91,12 @@ fn sasl2_needs_level_6_and_a_mechanism_besides_anonymous() {
         discovery: String::new(),
     };
     for (level, passwords, directory, is_offered) in [
-        (Level::V0_4, true, Directory::Off, true),
-        (Level::V0_3, true, Directory::Off, false),
-        (Level::V0_4, false, Directory::Off, false),
-        (Level::V0_4, true, Directory::Passwords, true),
-        (Level::V0_4, false, Directory::Passwords, true),
-        (Level::V0_4, false, tokens(), true),
+        (Level(6), true, Directory::Off, true),
+        (Level(5), true, Directory::Off, false),
+        (Level(6), false, Directory::Off, false),
+        (Level(6), true, Directory::Passwords, true),
+        (Level(6), false, Directory::Passwords, true),
+        (Level(6), false, tokens(), true),
     ] {
         let mut run = Run::admitting(Anonymous::Admitted);
         let machine = &mut run.machine;

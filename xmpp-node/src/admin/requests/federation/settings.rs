@@ -48,7 +48,7 @@ impl Node {
             return Ok(());
         }
         let command = federation::Command(changes).into();
-        let done = self.configure_at_level(&command, Level::V0_4).await;
+        let done = self.configure_at_level(&command, Level::FEDERATION).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
                 ErrorCode::Conflict,
@@ -61,7 +61,7 @@ impl Node {
             )
             .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
             ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
-            error => self.level_failure(error, Level::V0_4),
+            error => self.level_failure(error, Level::FEDERATION),
         })
     }
 }

@@ -29,7 +29,7 @@ impl Node {
         mut request: Merge,
     ) -> Result<Merged, AdminError> {
         let mut records = take(&mut request.records);
-        let converter = self.converter(&records, request.dry_run, Level::V0_4)?;
+        let converter = self.converter(&records, request.dry_run, Level::REPEATED_IMPORT)?;
         let present: Vec<_> = records
             .iter()
             .map(|it| self.present_credentials(it))
@@ -135,7 +135,7 @@ impl Node {
         rooms: bool,
         after: Option<&str>,
     ) -> Result<Vec<ImportedOwner>, AdminError> {
-        self.require_import_level(Level::V0_4)?;
+        self.require_import_level(Level::REPEATED_IMPORT)?;
         let (router, after) = (self.streams.applied.router(), after.unwrap_or_default());
         let owners: Box<dyn Iterator<Item = _>> = match rooms {
             true => Box::new(router.rooms_after(after).map(|it| it.0)),

@@ -30,10 +30,13 @@ impl Node {
                 change,
             }
             .into();
-            let refused = match self.configure_at_level(&command, Level::V0_3).await {
+            let refused = match self
+                .configure_at_level(&command, Level::ROOM_ADMINISTRATION)
+                .await
+            {
                 Ok(()) => return Ok(()),
                 Err(ConsensusError::Refused(refused)) => refused,
-                Err(error) => return Err(self.level_failure(error, Level::V0_3)),
+                Err(error) => return Err(self.level_failure(error, Level::ROOM_ADMINISTRATION)),
             };
             let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
             return Err(match refused {
@@ -46,7 +49,7 @@ impl Node {
                      storage budget for rooms".to_owned(),
                 )
                 .with_fix("remove unused affiliations or rooms, or raise --expected-users or the budget with `xmpp cluster limits`"),
-                other => self.level_failure(ConsensusError::Refused(other), Level::V0_3),
+                other => self.level_failure(ConsensusError::Refused(other), Level::ROOM_ADMINISTRATION),
             });
         }
     }

@@ -52,7 +52,7 @@ impl Node {
         let done = self
             .configure_at_level(
                 &muc::Command::PutService(service.into(), policy).into(),
-                Level::V0_3,
+                Level::ROOM_SERVICES,
             )
             .await;
         done.map_err(|error| match (error, &wanted.wildcard) {
@@ -68,7 +68,7 @@ impl Node {
                 format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
             )
             .with_fix("remove a room service, or use one wildcard service for all tenants"),
-            (error, _) => self.level_failure(error, Level::V0_3),
+            (error, _) => self.level_failure(error, Level::ROOM_SERVICES),
         })
     }
 
@@ -79,14 +79,14 @@ impl Node {
         let done = self
             .configure_at_level(
                 &muc::Command::RemoveService(domain.to_owned()).into(),
-                Level::V0_3,
+                Level::ROOM_SERVICES,
             )
             .await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Unknown) => {
                 self.unknown_room_service("domain", domain)
             }
-            error => self.level_failure(error, Level::V0_3),
+            error => self.level_failure(error, Level::ROOM_SERVICES),
         })
     }
 

@@ -39,10 +39,10 @@ impl Node {
         let user = self.show_user(name).await?;
         let client = jid("resource", &format!("{}/{resource}", user.jid))?;
         let command = accounts::Command::EndSession(client).into();
-        match self.configure_at_level(&command, Level::V0_3).await {
+        match self.configure_at_level(&command, Level::ACCOUNTS).await {
             // The session has ended already, perhaps by this request.
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+            other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
         }
     }
 
@@ -65,7 +65,7 @@ impl Node {
     }
 
     async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {
-        match self.configure_at_level(&command, Level::V0_3).await {
+        match self.configure_at_level(&command, Level::ACCOUNTS).await {
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_user(name).await)
             }
@@ -76,7 +76,7 @@ impl Node {
                 Err(AdminError::new(ErrorCode::Conflict, text)
                     .with_fix("split the group, or raise the budget with `xmpp cluster limits`"))
             }
-            other => other.map_err(|error| self.level_failure(error, Level::V0_3)),
+            other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
         }
     }
 }

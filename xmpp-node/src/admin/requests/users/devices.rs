@@ -21,12 +21,12 @@ impl Node {
             AdminError::new(ErrorCode::Invalid, "device: is not the id of a device")
         })?;
         match self
-            .configure_at_level(&Command::Revoke(user, id).into(), Level::V0_4)
+            .configure_at_level(&Command::Revoke(user, id).into(), Level::SASL2)
             .await
         {
             // The device is revoked already, perhaps by this request.
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.level_failure(error, Level::V0_4)),
+            other => other.map_err(|error| self.level_failure(error, Level::SASL2)),
         }
     }
 }

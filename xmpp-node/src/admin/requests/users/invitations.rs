@@ -82,7 +82,10 @@ impl Node {
             is_reset,
             seconds,
         };
-        match self.configure_at_level(&command.into(), Level::V0_4).await {
+        match self
+            .configure_at_level(&command.into(), Level::INVITATIONS)
+            .await
+        {
             Ok(()) => {}
             Err(ConsensusError::Refused(ConfigureError::Exists)) => {
                 let fix = format!(
@@ -97,7 +100,7 @@ impl Node {
                     "revoke unused invitations; `xmpp user invitation list` shows them",
                 ));
             }
-            Err(error) => return Err(self.level_failure(error, Level::V0_4)),
+            Err(error) => return Err(self.level_failure(error, Level::INVITATIONS)),
         }
         let router = self.streams.applied.router();
         let invitation = invitations::find(&router, hash, 0).ok_or_else(|| {
@@ -179,8 +182,10 @@ impl Node {
     }
 
     async fn change_invitations(&self, command: Command) -> Result<(), AdminError> {
-        let changed = self.configure_at_level(&command.into(), Level::V0_4).await;
-        changed.map_err(|error| self.level_failure(error, Level::V0_4))
+        let changed = self
+            .configure_at_level(&command.into(), Level::INVITATIONS)
+            .await;
+        changed.map_err(|error| self.level_failure(error, Level::INVITATIONS))
     }
 
     fn user_address(&self, name: &str) -> Result<Jid, AdminError> {

@@ -36,13 +36,13 @@ impl Node {
             None => None,
         };
         match self
-            .configure_at_level(&Command::LockOut(user, credentials).into(), Level::V0_4)
+            .configure_at_level(&Command::LockOut(user, credentials).into(), Level::ABUSE)
             .await
         {
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_user(name).await)
             }
-            other => other.map_err(|error| self.level_failure(error, Level::V0_4)),
+            other => other.map_err(|error| self.level_failure(error, Level::ABUSE)),
         }
     }
 }

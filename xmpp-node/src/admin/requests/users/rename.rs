@@ -23,13 +23,13 @@ impl Node {
             false => normalised("new_name", &format!("{new_name}@{}", user.domain()))?,
         };
         let command = self.rename_command(&user, &new)?.into();
-        match self.configure_at_level(&command, Level::V0_4).await {
+        match self.configure_at_level(&command, Level::RENAMES).await {
             Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
                 self.rename_command(&user, &new)?;
                 let text = format!("name: another request changed {user} at the same time");
                 Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
             }
-            other => other.map_err(|error| self.level_failure(error, Level::V0_4)),
+            other => other.map_err(|error| self.level_failure(error, Level::RENAMES)),
         }
     }
 

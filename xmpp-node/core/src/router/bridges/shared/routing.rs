@@ -4,7 +4,7 @@ use super::conversation::{Conversation, Request};
 use super::{KEPT_CAPACITY, MAX_REQUESTS, Place, REQUEST_COST, index_of};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
-use crate::router::{Context, Router, SessionId};
+use crate::router::{Context, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// A place before all others.
@@ -51,7 +51,8 @@ impl Router {
             .get(&session)
             .is_some_and(|session| session.shared.is_some());
         // An answer goes to its requester, wherever its conversation waits.
-        if is_shared && (self.level.is_legacy() || Request::answered(stanza).is_none()) {
+        if is_shared && (self.level < Level::BRIDGE_ANSWERS || Request::answered(stanza).is_none())
+        {
             self.note_conversation(session, Conversation::of(stanza));
         }
     }

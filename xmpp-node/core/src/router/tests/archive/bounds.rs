@@ -6,7 +6,7 @@ use super::*;
 fn from_level_6_on_a_full_journal_tells_the_sender_why() {
     use crate::router::Level;
 
-    for (level, has_text) in [(Level::V0_3, false), (Level::V0_4, true)] {
+    for (level, has_text) in [(Level(5), false), (Level(6), true)] {
         let mut chat = Chat::new();
         chat.harness.router.level = level;
         let change = LimitChange {

@@ -162,7 +162,7 @@ fn a_retracted_or_lost_message_is_left_out() {
 #[test]
 fn histories_migrate_at_level_6_and_end_with_their_room() {
     let mut chat = Chat::new();
-    chat.harness.router.level = Level::V0_3;
+    chat.harness.router.level = Level(5);
     chat.chat("ann", "one");
     chat.idle();
     assert_eq!(chat.in_memory(), 1);

@@ -166,7 +166,7 @@ fn too_many_pending_retractions_are_refused_only_to_their_sender() {
 #[test]
 fn below_level_6_a_retraction_changes_no_archive() {
     let mut chat = Chat::new();
-    chat.harness.router.level = Level::V0_3;
+    chat.harness.router.level = Level(5);
     chat.post("ann", BOB, "m", "<body>secret</body>");
     chat.post("ann", BOB, "r", &retract("m"));
     assert!(chat.is_archived("secret"));

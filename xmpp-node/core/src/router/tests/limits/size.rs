@@ -31,7 +31,7 @@ fn resize(harness: &mut Harness, users: Option<u32>) -> [u64; 4] {
 fn the_defaults_change_at_level_6_and_a_change_of_the_size_can_be_reverted() {
     let mut harness = at_level(5, 256);
     assert_eq!(resize(&mut harness, Some(100_000)), [256, 64, 64, 64]);
-    harness.propose(1, &Command::Raise { to: Level::V0_4 });
+    harness.propose(1, &Command::Raise { to: Level(6) });
     let (default, digest) = (limits(&harness), harness.router.configuration_digest());
     assert_eq!(default, [256, 118, 235, 64]);
     assert_eq!(resize(&mut harness, Some(100_000)), [977, 1172, 2344, 244]);
@@ -46,7 +46,7 @@ fn the_defaults_change_at_level_6_and_a_change_of_the_size_can_be_reverted() {
 fn values_that_were_set_at_level_5_are_kept() {
     let mut harness = at_level(5, 512);
     set_budget(&mut harness, "roster", 20 << 20);
-    harness.propose(1, &Command::Raise { to: Level::V0_4 });
+    harness.propose(1, &Command::Raise { to: Level(6) });
     assert_eq!(limits(&harness), [512, 20, 235, 128]);
     assert_eq!(resize(&mut harness, Some(100_000)), [512, 20, 2344, 128]);
 }

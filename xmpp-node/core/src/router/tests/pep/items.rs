@@ -355,8 +355,8 @@ fn a_deferred_answer_has_the_item_and_the_access_of_its_delivery() {
 #[test]
 fn errors_keep_their_released_texts_below_level_6() {
     for (level, text) in [
-        (Level::V0_3, "the most items must be a number"),
-        (Level::V0_4, "max_items must be a number"),
+        (Level(5), "the most items must be a number"),
+        (Level(6), "max_items must be a number"),
     ] {
         let mut world = World::of(Place::new().at_level(level));
         world.publish("n", "a", "<a xmlns='a'/>", &[]);

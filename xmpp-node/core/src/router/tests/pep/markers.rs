@@ -158,7 +158,7 @@ fn a_failed_store_refuses_reading_but_not_publishing() {
 
 #[test]
 fn markers_migrate_at_level_6_and_are_erased_with_their_user() {
-    let mut world = World::of(Place::new().at_level(Level::V0_3));
+    let mut world = World::of(Place::new().at_level(Level(5)));
     world.mark("a", "1");
     world.rest();
     assert_eq!(world.model.rows.len(), 0);
@@ -202,12 +202,12 @@ fn an_export_has_stored_markers_and_an_import_does_not_replace_them() {
 
 #[test]
 fn the_markers_of_a_user_with_much_in_memory_leave_it_too() {
-    for level in [Level::V0_3, Level::V0_4] {
+    for level in [Level(5), Level(6)] {
         let mut world = World::of(Place::new().at_level(level));
         let text = "x".repeat(2000 - marker("").len());
         (0..130).for_each(|it| world.mark(&format!("c{it}"), &text));
-        assert_eq!(world.model.rows.is_empty(), level == Level::V0_4);
-        if level == Level::V0_3 {
+        assert_eq!(world.model.rows.is_empty(), level == Level(6));
+        if level == Level(5) {
             world.harness.raise();
         }
         world.mark("c130", &text);

@@ -145,12 +145,12 @@ fn an_unusable_key_is_refused_and_level_5_has_no_extensions() {
         let enable = request(&format!(
             "<encrypt xmlns='tigase:push:encrypt:0' {attributes}>{key}</encrypt>"
         ));
-        for (level, expected) in [(Level::V0_4, condition), (Level::V0_3, "")] {
+        for (level, expected) in [(Level(6), condition), (Level(5), "")] {
             let mut place = registered().at_level(level);
             assert_eq!(place.answer("bob", "set", BOB, &enable), expected);
             let query = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
             let features = place.answer("bob", "get", BOB, &query);
-            assert_eq!(features.contains("tigase:push"), level == Level::V0_4);
+            assert_eq!(features.contains("tigase:push"), level == Level(6));
         }
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 
 /// What `story` ends with at level 5 and at level 6, in a room of these users.
 fn at_both<T>(users: &[&str], story: impl Fn(&mut Place) -> T) -> [T; 2] {
-    [Level::V0_3, Level::V0_4].map(|level| story(&mut Place::with_room(users).at_level(level)))
+    [Level(5), Level(6)].map(|level| story(&mut Place::with_room(users).at_level(level)))
 }
 
 #[test]

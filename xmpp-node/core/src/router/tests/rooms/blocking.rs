@@ -19,11 +19,11 @@ fn an_occupant_a_room_or_all_rooms_are_blocked_but_no_real_address_gives_a_nick_
     let ann = format!("{ROOM}/ann");
     let both = ["ann: one", "cat: two"];
     for (level, blocked, heard) in [
-        (Level::V0_3, &*ann, &both[1..]),
-        (Level::V0_3, ROOM, &[]),
-        (Level::V0_3, ROOMS, &[]),
-        (Level::V0_3, "ann@example.test", &both),
-        (Level::V0_3, "test", &both),
+        (Level(5), &*ann, &both[1..]),
+        (Level(5), ROOM, &[]),
+        (Level(5), ROOMS, &[]),
+        (Level(5), "ann@example.test", &both),
+        (Level(5), "test", &both),
         (Level::CONFORMANCE, &*ann, &both),
     ] {
         let mut place = Place::with_room(&["ann", "bob", "cat"]).at_level(level);

@@ -4,7 +4,7 @@ use super::*;
 
 /// What `story` ends with in a room of ann, bob and cat, at level 4 and at level 5.
 fn at_both<T>(story: impl Fn(&mut Place) -> T) -> [T; 2] {
-    [Level::CONFORMANCE, Level::V0_3]
+    [Level::CONFORMANCE, Level(5)]
         .map(|level| story(&mut Place::with_room(&["ann", "bob", "cat"]).at_level(level)))
 }
 
@@ -131,7 +131,7 @@ fn xep_0045_16_5_forms_have_the_registered_types() {
 
 #[test]
 fn a_room_that_nobody_configures_opens_after_a_minute() {
-    for (level, opens) in [(Level::CONFORMANCE, false), (Level::V0_3, true)] {
+    for (level, opens) in [(Level::CONFORMANCE, false), (Level(5), true)] {
         let mut place = Place::new().at_level(level);
         place.enter("ann");
         place.enter("bob");

@@ -208,7 +208,7 @@ fn administrators_and_owners_of_all_rooms_create_a_destroyed_room_again() {
 
 #[test]
 fn level_5_has_none_of_these_rules() {
-    let mut place = group_at(Level::V0_3);
+    let mut place = group_at(Level(5));
     assert!(invite(&mut place, "ann").contains(&format!("<invite from='{ROOM}/ann'")));
     assert_eq!(register(&mut place, "dan", "<remove/>"), "item-not-found");
     assert_eq!(place.heard("bob"), [""; 0]);

@@ -152,7 +152,7 @@ fn the_form_has_the_labels_of_xep_0045_from_level_6() {
     let get = format!("<query xmlns='{}'/>", ns::MUC_OWNER);
     for (level, labels) in [
         (
-            Level::V0_3,
+            Level(5),
             [
                 "Most occupants",
                 "All who may speak",
@@ -162,7 +162,7 @@ fn the_form_has_the_labels_of_xep_0045_from_level_6() {
             ],
         ),
         (
-            Level::V0_4,
+            Level(6),
             [
                 "Maximum Number of Occupants",
                 "Anyone with Voice",
@@ -183,10 +183,10 @@ fn the_form_has_the_labels_of_xep_0045_from_level_6() {
 #[test]
 fn other_forms_have_the_labels_of_xep_0045_from_level_6() {
     for (level, namespace, label) in [
-        (Level::V0_3, ns::DISCO_INFO, "All may change the subject"),
-        (Level::V0_4, ns::DISCO_INFO, "Subject can be modified"),
-        (Level::V0_3, "jabber:iq:register", "Nick"),
-        (Level::V0_4, "jabber:iq:register", "Desired Nickname"),
+        (Level(5), ns::DISCO_INFO, "All may change the subject"),
+        (Level(6), ns::DISCO_INFO, "Subject can be modified"),
+        (Level(5), "jabber:iq:register", "Nick"),
+        (Level(6), "jabber:iq:register", "Desired Nickname"),
     ] {
         let mut place = Place::with_room(&["ann"]).at_level(level);
         let form = place.answer("ann", "get", ROOM, &format!("<query xmlns='{namespace}'/>"));

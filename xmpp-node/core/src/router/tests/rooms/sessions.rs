@@ -144,7 +144,7 @@ fn rooms_take_no_more_space_than_they_may() {
         state_bytes: 40_000,
         ..Limits::default()
     };
-    let mut place = Place::with_limits(limits).at_level(Level::V0_3);
+    let mut place = Place::with_limits(limits).at_level(Level(5));
     let mut refused = 0;
     for number in 0..30 {
         let room = format!("r{number}@{ROOMS}");

@@ -70,7 +70,7 @@ impl Two {
 
 #[test]
 fn a_second_client_gets_the_nick_that_it_asks_for_from_level_5_on() {
-    for (level, nicks) in [(Level::CONFORMANCE, 3), (Level::V0_3, 2)] {
+    for (level, nicks) in [(Level::CONFORMANCE, 3), (Level(5), 2)] {
         let mut two = Two::new(Place::with_room(&["ann", "bob"]).at_level(level));
         two.presence("bob", "", X);
         assert_eq!(two.nicks().len(), nicks);
@@ -79,7 +79,7 @@ fn a_second_client_gets_the_nick_that_it_asks_for_from_level_5_on() {
             "+bob none participant 110",
             "room: ",
         ];
-        assert_eq!(two.heard() == shared, level == Level::V0_3);
+        assert_eq!(two.heard() == shared, level == Level(5));
     }
 }
 

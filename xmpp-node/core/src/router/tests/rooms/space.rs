@@ -36,7 +36,7 @@ fn talk(place: &mut Place, messages: usize) {
 
 #[test]
 fn talk_in_a_room_leaves_all_space_for_personal_messages() {
-    for (level, refused) in [(Level::CONFORMANCE, 11), (Level::V0_3, 1)] {
+    for (level, refused) in [(Level::CONFORMANCE, 11), (Level(5), 1)] {
         let mut place = narrow(level);
         talk(&mut place, 14);
         assert_eq!(write_to_bob(&mut place, 11), refused, "{level:?}");
@@ -45,7 +45,7 @@ fn talk_in_a_room_leaves_all_space_for_personal_messages() {
 
 #[test]
 fn personal_messages_leave_all_space_for_a_room() {
-    let mut place = narrow(Level::V0_3);
+    let mut place = narrow(Level(5));
     assert_eq!(write_to_bob(&mut place, 10), 0);
     talk(&mut place, 15);
     let backlog = |place: &Place, except| place.harness.router.backlog("hall", id(session(except)));

@@ -6,7 +6,7 @@ use crate::modules::muc::ROOMS as MOST_ROOMS;
 /// A room in which every field has a value.
 pub(in crate::router::tests) fn everything() -> Router {
     // The frozen snapshots contain the counters of queues, and later levels send more stanzas.
-    let mut place = Place::with_room_at(Level::V0_3, &["ann", "bob"]);
+    let mut place = Place::with_room_at(Level(5), &["ann", "bob"]);
     place.configure(
         "ann",
         &[("roomname", "n"), ("roomdesc", "d"), ("roomsecret", "s")],

@@ -53,7 +53,7 @@ fn a_change_is_made_whole_or_not_at_all() {
     let networks = (0..=federation::MAX_NETWORKS).map(|it| Change::Network(it.to_string(), true));
     let decided = place.harness.try_federation(networks.collect());
     assert_eq!(decided, Err(ConfigureError::Full));
-    let mut old = place.at_level(Level::V0_3);
+    let mut old = place.at_level(Level(5));
     let decided = old.harness.try_federation(vec![mode(Mode::Open)]);
     assert_eq!(decided, Err(ConfigureError::LevelTooLow));
 }

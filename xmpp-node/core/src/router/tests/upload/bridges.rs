@@ -37,7 +37,7 @@ fn a_bridge_has_ten_daily_quotas_and_all_bridges_half_of_the_space() {
             "unused slots return"
         );
     }
-    let mut place = Files::new(settings()).place.at_level(Level::V0_3);
+    let mut place = Files::new(settings()).place.at_level(Level(5));
     assert!(ask(&mut place, 1).contains("<forbidden"));
 }
 

@@ -1,0 +1,258 @@
+//! The name of each rule that depends on the level, and the level from which it is in force.
+//!
+//! Code compares the level with the name of a rule, never with a release, so the constants of the
+//! releases are private. The level of a released rule never changes.
+
+use super::Level;
+
+// Since release 0.3, each release has one level.
+const V0_3: Level = Level(5);
+const V0_4: Level = Level(6);
+const V0_5: Level = Level(7);
+
+impl Level {
+    /// The software version that clients are told at this level (XEP-0092).
+    pub(crate) fn software_version(self) -> &'static str {
+        // Release 0.2 also answers "0.1".
+        [(V0_5, "0.5"), (V0_4, "0.4"), (V0_3, "0.3")]
+            .into_iter()
+            .find(|(first, _)| self >= *first)
+            .map_or("0.1", |(_, version)| version)
+    }
+}
+
+/// The rules of release 0.2.
+impl Level {
+    /// The rules for several devices of a user are in force.
+    pub const DEVICES: Self = Self(2);
+    /// The cluster can have chat rooms.
+    pub const ROOMS: Self = Self(2);
+    /// Clients are told of STUN and TURN servers.
+    pub const RELAYS: Self = Self(2);
+    /// Users can log in anonymously.
+    pub const ANONYMOUS: Self = Self(2);
+    /// One command tells rooms of a limited number of departures.
+    pub const DEPARTURES: Self = Self(3);
+    /// The stricter rules of rooms are in force.
+    pub const GUARDS: Self = Self(3);
+    /// Rooms and accounts follow further clauses of their standards.
+    pub const CONFORMANCE: Self = Self(4);
+}
+
+/// The rules of release 0.3.
+impl Level {
+    /// Snapshots have a section for each module, and digests cover all modules.
+    pub const SECTIONS: Self = V0_3;
+    /// The log can hold commands for modules.
+    pub const MODULE_COMMANDS: Self = V0_3;
+    /// Each module has its own budget, and administrators can change limits and budgets.
+    pub const BUDGETS: Self = V0_3;
+    /// Room traffic has queue limits that are separate from those of personal stanzas.
+    pub const ROOM_QUOTAS: Self = V0_3;
+    /// Stanzas keep their IDs when a backup is restored.
+    pub const RESTORED_IDS: Self = V0_3;
+    /// An IQ answer does not assign its conversation to a connection of a shared bridge.
+    pub const BRIDGE_ANSWERS: Self = V0_3;
+    /// The cluster can have several domains of users.
+    pub const DOMAINS: Self = V0_3;
+    /// Clients can connect over HTTP (XEP-0124).
+    pub const BOSH: Self = V0_3;
+    /// The state records the claims of an anonymous user's token.
+    pub const TOKEN_CLAIMS: Self = V0_3;
+    /// The server provides the services of Jitsi Meet.
+    pub const JITSI: Self = V0_3;
+    /// Users can be disabled or belong to a directory, and administrators can end sessions.
+    pub const ACCOUNTS: Self = V0_3;
+    /// Members of a shared group appear in each other's rosters.
+    pub const SHARED_ROSTER: Self = V0_3;
+    /// Users can change their passwords (XEP-0077).
+    pub const PASSWORD_CHANGE: Self = V0_3;
+    /// Administrators can import users and rooms.
+    pub const IMPORT: Self = V0_3;
+    /// The cluster can have a store.
+    pub const STORE: Self = V0_3;
+    /// Messages can be archived (XEP-0313).
+    pub const ARCHIVE: Self = V0_3;
+    /// Users can publish personal events (XEP-0163).
+    pub const PEP: Self = V0_3;
+    /// Clients can register for push notifications (XEP-0357).
+    pub const PUSH: Self = V0_3;
+    /// Users can upload files (XEP-0363).
+    pub const UPLOAD: Self = V0_3;
+    /// The server learns the capabilities of clients (XEP-0115).
+    pub const CAPABILITIES: Self = V0_3;
+    /// Service discovery lists contact addresses (XEP-0157).
+    pub const CONTACT_ADDRESSES: Self = V0_3;
+    /// The server reports when a user was last active (XEP-0012).
+    pub const LAST_ACTIVITY: Self = V0_3;
+    /// The server reports its time (XEP-0202).
+    pub const ENTITY_TIME: Self = V0_3;
+    /// Blocking a domain does not block its subdomains.
+    pub const EXACT_DOMAIN_BLOCKS: Self = V0_3;
+    /// A delivered message keeps its `<private/>` element (XEP-0280).
+    pub const CARBONS_KEEP_PRIVATE: Self = V0_3;
+    /// A request for the credentials of an unknown TURN server gets an error.
+    pub const UNKNOWN_RELAY_ERROR: Self = V0_3;
+    /// The cluster can have several room services, each with a policy.
+    pub const ROOM_SERVICES: Self = V0_3;
+    /// Administrators can create and configure rooms.
+    pub const ROOM_ADMINISTRATION: Self = V0_3;
+    /// A local domain in the list of room creators stands for all its users.
+    pub const ROOM_CREATOR_DOMAINS: Self = V0_3;
+    /// Rooms respect the blocklists of users.
+    pub const ROOM_BLOCKLISTS: Self = V0_3;
+    /// Rooms explain why they refuse a presence, and word the errors for invalid stanzas.
+    pub const ROOM_ERROR_DETAILS: Self = V0_3;
+    /// The list of rooms has pages (XEP-0059).
+    pub const ROOM_LIST_PAGES: Self = V0_3;
+    /// A new room that its owner does not configure opens after a timeout.
+    pub const ROOM_LOCK_TIMEOUT: Self = V0_3;
+    /// The configuration form has list fields where XEP-0045 registers them.
+    pub const ROOM_FORM_LISTS: Self = V0_3;
+    /// Members of a semi-anonymous room cannot read its lists of JIDs.
+    pub const PRIVATE_MEMBER_LISTS: Self = V0_3;
+    /// A room admin can reserve a nick together with an affiliation.
+    pub const NICKS_BY_ADMINS: Self = V0_3;
+    /// Role changes follow the stricter checks of XEP-0045.
+    pub const STRICT_ROLE_CHANGES: Self = V0_3;
+    /// Several clients of a user can share a nick.
+    pub const SHARED_NICKS: Self = V0_3;
+    /// Rooms refuse nicks that consist of spaces.
+    pub const BLANK_NICK_CHECK: Self = V0_3;
+    /// A client that answers a room with a delivery error is removed from it.
+    pub const GHOST_CLIENTS: Self = V0_3;
+    /// A client that wrongly assumes that it is in a room gets a kick instead of an error.
+    pub const KICK_OF_ABSENT_CLIENTS: Self = V0_3;
+    /// A final sigma in the name of a room matches the ordinary sigma in a token.
+    pub const FINAL_SIGMA: Self = V0_3;
+    /// Rooms honor storage hints (XEP-0334), and the subject of a thread is not that of the room.
+    pub const ROOM_THREADS_AND_HINTS: Self = V0_3;
+    /// Rooms reject moderation elements that an occupant has forged.
+    pub const FORGED_MODERATION_CHECK: Self = V0_3;
+}
+
+/// The rules of release 0.4.
+impl Level {
+    /// Each party may use only its share of a budget.
+    pub const SHARES: Self = V0_4;
+    /// Anonymous users get a smaller share of the queues than registered users.
+    pub const GUEST_QUEUE_SHARES: Self = V0_4;
+    /// The state records who has created each room.
+    pub const ROOM_CREATORS: Self = V0_4;
+    /// Default limits and budgets follow the expected number of users.
+    pub const SIZING: Self = V0_4;
+    /// The cluster can exchange stanzas with other servers.
+    pub const FEDERATION: Self = V0_4;
+    /// Users can report spam (XEP-0377).
+    pub const SPAM_REPORTS: Self = V0_4;
+    /// Stanzas from strangers at other servers are limited.
+    pub const STRANGERS: Self = V0_4;
+    /// Administrators can delete the content of a user and lock out devices.
+    pub const ABUSE: Self = V0_4;
+    /// An erasure has a grace period.
+    pub const ERASURE: Self = V0_4;
+    /// The removal of a user makes nodes erase that user's data from their disks at once.
+    pub const SCRUBBING: Self = V0_4;
+    /// A new user inherits nothing from a removed user with the same name.
+    pub const INCARNATIONS: Self = V0_4;
+    /// Administrators can rename users.
+    pub const RENAMES: Self = V0_4;
+    /// Users can register and reset their passwords by invitation.
+    pub const INVITATIONS: Self = V0_4;
+    /// Clients can use SASL2, Bind 2 and FAST, and the state records their devices.
+    pub const SASL2: Self = V0_4;
+    /// Local accounts are marked, so that a directory cannot take them over by name.
+    pub const LOCAL_ACCOUNTS: Self = V0_4;
+    /// A directory can have the settings that release 0.4 added.
+    pub const DIRECTORY_OPTIONS: Self = V0_4;
+    /// `clients.anonymous` in `node.toml` applies until a command overrides it.
+    pub const ANONYMOUS_FALLBACK: Self = V0_4;
+    /// The accounts of the web pages are replicated.
+    pub const WEB_ACCOUNTS: Self = V0_4;
+    /// The cluster can obtain certificates by ACME.
+    pub const ACME: Self = V0_4;
+    /// A repeated import follows the changes of its source.
+    pub const REPEATED_IMPORT: Self = V0_4;
+    /// A backup can hold only the rows that an earlier one lacks.
+    pub const INCREMENTAL_BACKUPS: Self = V0_4;
+    /// The store can move back to a database that was abandoned after an incomplete copy.
+    pub const ABANDONED_DATABASES: Self = V0_4;
+    /// Disabling chat remembers which services were on.
+    pub const CHAT_SELECTION: Self = V0_4;
+    /// Offline messages, read markers and room history move from memory to the store.
+    pub const OFFLOAD: Self = V0_4;
+    /// Query results are not written to the log.
+    pub const DEFERRED_REPLIES: Self = V0_4;
+    /// The store has an index of the archive.
+    pub const ARCHIVE_INDEX: Self = V0_4;
+    /// The daily quota of the archive counts stored rows instead of sent messages.
+    pub const ARCHIVE_ROW_QUOTA: Self = V0_4;
+    /// A stanza that is routed in place of another never has the ID of that one.
+    pub const REROUTED_IDS: Self = V0_4;
+    /// The archive of a renamed user shows the new JID.
+    pub const ARCHIVE_RENAMED_OWNERS: Self = V0_4;
+    /// A client gets no second `stanza-id` for a message that has one from its room or archive.
+    pub const SINGLE_STANZA_ID: Self = V0_4;
+    /// An undelivered message is not bounced if the archive of its recipient has it.
+    pub const NO_BOUNCE_IF_ARCHIVED: Self = V0_4;
+    /// A retraction erases the text of a message (XEP-0424).
+    pub const RETRACTION: Self = V0_4;
+    /// PEP items can expire.
+    pub const PEP_EXPIRY: Self = V0_4;
+    /// The errors and forms of PEP use standard terms.
+    pub const PEP_WORDING: Self = V0_4;
+    /// Push notifications have a summary and Tigase's extensions.
+    pub const PUSH_EXTENSIONS: Self = V0_4;
+    /// Push notifications reach absent members of rooms, and no disabled users.
+    pub const PUSH_RECIPIENTS: Self = V0_4;
+    /// The answer of an app server is handled according to its error condition.
+    pub const PUSH_ANSWERS: Self = V0_4;
+    /// The sessions of phones can sleep until a push notification wakes them.
+    pub const SLEEP: Self = V0_4;
+    /// Bridges get upload slots.
+    pub const BRIDGE_UPLOADS: Self = V0_4;
+    /// The default quota for all files follows the size of the cluster.
+    pub const UPLOAD_SIZED_QUOTA: Self = V0_4;
+    /// Disabling upload keeps its settings.
+    pub const UPLOAD_KEEPS_SETTINGS: Self = V0_4;
+    /// The bytes of files are counted for each domain.
+    pub const UPLOAD_DOMAIN_USAGE: Self = V0_4;
+    /// The upload bucket can have a prefix and a private CA.
+    pub const BUCKET_OPTIONS: Self = V0_4;
+    /// The server reports its uptime (XEP-0012).
+    pub const UPTIME: Self = V0_4;
+    /// Settings and tokens control the lobby and the display names of conferences.
+    pub const JITSI_RULES: Self = V0_4;
+    /// A destroyed persistent room is not created again by a bookmark.
+    pub const DESTROYED_ROOMS: Self = V0_4;
+    /// An additional room service can become the default one.
+    pub const DEFAULT_ROOM_SERVICE: Self = V0_4;
+    /// A domain without a room service lists one that its users may use.
+    pub const SHARED_ROOM_SERVICE: Self = V0_4;
+    /// A domain in the member list of a room admits its users.
+    pub const MEMBER_DOMAINS: Self = V0_4;
+    /// Rooms announce changes in the affiliations of absent users.
+    pub const ABSENT_AFFILIATIONS: Self = V0_4;
+    /// A member that cancels its registration with a room loses its membership.
+    pub const UNREGISTER_MEMBERS: Self = V0_4;
+    /// An occupant's own presence has its real JID.
+    pub const OWN_REAL_JID: Self = V0_4;
+    /// Service discovery of a room has a field for its name.
+    pub const ROOM_NAME_FIELD: Self = V0_4;
+    /// The forms of rooms have the labels of XEP-0045.
+    pub const ROOM_FORM_LABELS: Self = V0_4;
+    /// A room also announces its first configuration.
+    pub const FIRST_CONFIGURATION_NOTICE: Self = V0_4;
+    /// Room invitations name the inviter, and carry a direct invitation and a body.
+    pub const NAMED_INVITERS: Self = V0_4;
+    /// Room invitations drop forged elements, and copy a limited amount of content.
+    pub const INVITATION_CONTENT_CHECK: Self = V0_4;
+    /// Rooms reject archive results that an occupant has forged.
+    pub const FORGED_RESULT_CHECK: Self = V0_4;
+}
+
+/// The rules of release 0.5.
+impl Level {
+    /// Six sections of release 0.4 are stored as parts of the modules that use them.
+    pub const MERGED_SECTIONS: Self = V0_5;
+}
