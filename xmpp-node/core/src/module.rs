@@ -43,8 +43,6 @@ pub(crate) trait Module: Copy {
     const HAS_BUDGET: bool = false;
     /// Whether the last part of its budget is kept for essential claims.
     const HAS_RESERVE: bool = false;
-    /// The version of its section in snapshots. A change of a stored type after a release needs a new one, and [`Self::upgrade`].
-    const VERSION: u32 = 1;
 
     /// Its state for the whole cluster.
     type State: Stored;
@@ -230,21 +228,15 @@ pub(crate) trait Module: Copy {
 
     /// Adds the state to a digest. A module with a large state adds only [`Digest::part`] of it.
     fn digest(state: &Self::State, level: Level, digest: &mut Digest) {
-        if state.checksum() != 0 {
-            digest.add(&state.checksum());
-        }
+        digest.add_checksum(state);
     }
 
     /// Adds what administrators have configured to the digest of the configuration.
     fn digest_configuration(state: &Self::State, digest: &mut Digest) {}
-
-    /// Converts a section of an earlier [`Self::VERSION`] into one of the present version.
-    fn upgrade(version: u32, section: &[u8]) -> Option<Vec<u8>> {
-        None
-    }
 }
 
-/// State of a module. The default value takes no space in a snapshot.
+/// State of a module. The default value takes no space in a snapshot. After its release, a type
+/// gains a field only as [`Added`](crate::router::Added).
 pub(crate) trait Stored:
     Debug + Default + Clone + Eq + Serialize + DeserializeOwned
 {

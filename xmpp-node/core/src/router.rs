@@ -28,6 +28,8 @@
 //! | `recovery` | a cluster that is restored or recovered from one copy of the state |
 //! | `ledger` | counts what became of accepted stanzas |
 //! | `snapshot` | the state as bytes |
+//! | `format` | fields that a stored type has only from a level on |
+//! | `merged` | the sections, digests and commands of six modules of release 0.4 that are now parts of others |
 //! | `checksum`, `digest` | how nodes compare their states |
 //! | `legacy` | the snapshots, digests, quotas and commands of releases 0.1 and 0.2, which name modules |
 //!
@@ -53,9 +55,11 @@ mod dispatch;
 mod domains;
 mod effects;
 mod entry;
+mod format;
 mod ledger;
 mod legacy;
 mod level;
+mod merged;
 mod quota;
 mod recovery;
 mod routes;
@@ -90,6 +94,7 @@ pub(crate) use effects::Effects;
 pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};
 pub use entry::packing::StanzaPacker;
 pub use entry::{BatchBuilder, ChunkHeader, check_chunk, sessions_of, stamp_of};
+pub use format::{Added, Merged};
 pub use ledger::Ledger;
 pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};

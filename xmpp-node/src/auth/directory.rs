@@ -23,7 +23,7 @@ use rustls::pki_types::CertificateDer;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tracing::{info, warn};
-use xmpp_core::modules::local_accounts::Mark;
+use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::modules::shared_roster::{GROUPS, Membership};
 use xmpp_core::router::Router;
 use xmpp_core::scram::Password;

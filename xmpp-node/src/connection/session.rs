@@ -9,7 +9,8 @@ use futures::future::OptionFuture;
 use tokio::time::Instant;
 use tracing::{debug, info};
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
-use xmpp_core::modules::{jitsi_rules, sleep};
+use xmpp_core::modules::jitsi::rules;
+use xmpp_core::modules::sleep;
 use xmpp_core::router::{
     AnonymousClaims, Command, ConferenceClaims, Level, OnConflict, Refusal, Router, SessionId,
     StanzaPacker, TokenClaims, User,
@@ -208,7 +209,7 @@ impl ServedSession {
             });
         }
         if level >= Level::JITSI_RULES && conference != ConferenceClaims::default() {
-            let command = jitsi_rules::Command::Claims {
+            let command = rules::Command::Claims {
                 session,
                 stream,
                 claims: conference,

@@ -52,7 +52,7 @@ impl World {
                 .into()
             }
             "kernel" => parse(argument),
-            "disabled_chat" => parse::<modules::disabled_chat::Selection>(argument).into(),
+            "disabled_chat" => parse::<modules::store::disabled_chat::Selection>(argument).into(),
             "sizing" => modules::sizing::ExpectedUsers(parse(argument)).into(),
             module => of_module(module, argument),
         };
@@ -143,11 +143,15 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
         ($($module:ident)*) => {
             match name {
                 $(stringify!($module) => parse::<modules::$module::Command>(json).into(),)*
+                "jitsi_rules" => parse::<modules::jitsi::rules::Command>(json).into(),
+                "local_accounts" => {
+                    parse::<modules::accounts::local_accounts::Command>(json).into()
+                }
                 _ => panic!("add `{name}` to the modules with commands"),
             }
         };
     }
-    among!(abuse accounts acme archive contact_addresses devices erasure federation invitations jitsi jitsi_rules local_accounts muc origins password pep push shared_roster sleep spam_reports store transfer upload web_accounts)
+    among!(abuse accounts acme archive contact_addresses devices erasure federation invitations jitsi muc origins password pep push shared_roster sleep spam_reports store transfer upload web_accounts)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

@@ -3,14 +3,17 @@
 //! A node asks the directory, and the log only admits the user. So no password of the directory is stored, and sessions, queues and
 //! revocation by generation work as for all users.
 
+pub mod local_accounts;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use self::local_accounts::Mark;
 use super::erasure::{self, Step, Target};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Router, checksum, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Level, Merged, Router, checksum, checksum_numbers};
 use crate::scram::Hash;
 
 #[derive(Clone, Copy)]
@@ -27,6 +30,8 @@ pub struct Account {
     pub subject: Option<Box<str>>,
     /// The hash function for which it has no keys, although it has a password.
     pub lacks: Option<Hash>,
+    /// Who may take it over, if it is not linked to a directory.
+    pub mark: Merged<Mark>,
 }
 
 /// Who has disabled a user.
@@ -117,6 +122,7 @@ impl Stored for Account {
             disabled,
             subject,
             lacks,
+            mark: _,
         } = self;
         disabled.map_or(0, |it| 1 + it as u64)
             ^ lacks.map_or(0, |it| 4 << it as u64)

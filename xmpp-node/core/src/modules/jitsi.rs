@@ -7,6 +7,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `site` | the settings, and which domain has which service |
+//! | `rules` | the settings and token claims for lobbies and display names |
 //! | `state`, `records` | what is kept of conferences and participants, and its bounds |
 //! | `notice` | notices and errors |
 //! | `proxy` | requests to the focus |
@@ -38,6 +39,7 @@ mod polls;
 mod proxy;
 mod records;
 mod rooms;
+pub mod rules;
 mod site;
 mod speakers;
 mod state;
@@ -56,7 +58,9 @@ use crate::module::{
     Entity, Envelope, Event, Fact, Info, Module, Outcome, OwnPresence, RenameObstacle,
 };
 use crate::ns;
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, Shared};
+use crate::router::{
+    ConferenceClaims, ConfigureError, Digest, Effects, Level, Router, SessionId, Shared,
+};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
@@ -111,6 +115,10 @@ impl Module for Jitsi {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Authorized(session, _) = event {
+            rules::set_claims(cx, session, ConferenceClaims::default());
+        }
+
         let Some(site) = cx.state(THIS).site.as_ref() else {
             return;
         };
@@ -178,6 +186,7 @@ impl Module for Jitsi {
     }
 
     fn digest_configuration(state: &Conferences, digest: &mut Digest) {
+        state.rules.digest_configuration(digest);
         state.site.iter().for_each(|site| digest.add(site));
     }
 

@@ -16,7 +16,7 @@
 //! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
-//! | `stored_history` | those of idle rooms, which only the archive has |
+//! | `stored_history`, `room_history` | those of idle rooms, which only the archive has |
 //! | `presence` | leaving, and other changes of presence |
 //! | `join` | who enters under which nick, and what a newcomer is told |
 //! | `shared_nicks` | several clients of a user under one nick |
@@ -30,6 +30,7 @@
 //! | `admin` | roles and affiliations are read and changed |
 //! | `registration` | users become members, and reserve their nicks |
 //! | `owner` | rooms are configured and destroyed |
+//! | `destroyed_rooms` | persistent rooms that must not be created again by accident |
 //! | `commands` | an administrator creates and changes rooms |
 //! | `suspension` | the rooms of a service or a user whose erasure is pending |
 //! | `transfer` | imports and exports |
@@ -64,6 +65,7 @@ mod commands;
 mod cost;
 pub(crate) mod deferred_leaves;
 mod departures;
+pub(crate) mod destroyed_rooms;
 mod discovery;
 mod errors;
 mod extension;
@@ -81,6 +83,7 @@ mod registration;
 mod remote;
 mod rename;
 mod room;
+pub(crate) mod room_history;
 mod services;
 mod settings;
 pub(crate) mod shared_nicks;
@@ -196,6 +199,7 @@ impl Module for Muc {
             Event::Offload(room) => stored_history::time_out(cx, room),
             Event::AccessAnnounced(user, Access::Blocking(jids)) => hide_blocked(cx, user, jids),
             Event::AccessAnnounced(user, Access::Unblocked(jids)) => show_unblocked(cx, user, jids),
+            Event::Tick => destroyed_rooms::expire(cx),
             _ => {}
         }
     }
@@ -271,6 +275,10 @@ impl Module for Muc {
 
     fn domains(rooms: &Rooms) -> Vec<&str> {
         rooms.services().map(|it| it.domain.as_str()).collect()
+    }
+
+    fn deadline(rooms: &Rooms) -> Option<u64> {
+        rooms.tombstones.deadline()
     }
 
     fn digest(rooms: &Rooms, level: Level, digest: &mut Digest) {

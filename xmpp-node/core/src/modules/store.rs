@@ -11,6 +11,7 @@
 
 mod access;
 mod deferred;
+pub mod disabled_chat;
 mod loads;
 mod model;
 mod owners;
@@ -28,6 +29,7 @@ pub(super) use self::access::{
 };
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
+use self::disabled_chat::Selection;
 pub(super) use self::loads::{load, loads};
 pub use self::model::Model;
 pub use self::owners::Owners;
@@ -35,7 +37,7 @@ pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
 pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    Budget, ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers,
+    Budget, ConfigureError, Digest, Effects, Level, Merged, Router, SessionId, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -132,6 +134,7 @@ pub struct Journal {
     bytes: u64,
     lookup_bytes: u64,
     checksum: u64,
+    pub(crate) disabled_chat: Merged<Selection>,
 }
 
 /// The journal.

@@ -10,6 +10,7 @@ mod deletion;
 mod file;
 mod service;
 mod slots;
+pub(crate) mod uploaders;
 mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,15 +21,15 @@ pub(super) use self::deletion::delete;
 pub use self::deletion::{bridge_of, is_owner};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
+use self::uploaders::{Bridges, DAY_BYTES, Usage};
 use self::usage::{DAY, Day};
 pub use self::usage::{Deletion, erased_bytes};
 pub(crate) use self::usage::{bytes_of, bytes_of_bridges};
 use super::erasure::{self, Step, Target};
 use super::store::{self, Content, Data, Owners};
-use super::upload_usage::{self, DAY_BYTES, Usage};
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Info, Module, Outcome, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum_numbers};
+use crate::router::{ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Upload(());
@@ -89,6 +90,7 @@ pub struct Uploads {
     first_day: u32,
     deletions: BTreeSet<Deletion>,
     parts: u64,
+    pub(crate) bridges: Merged<Bridges>,
 }
 
 /// The state.
@@ -311,7 +313,7 @@ impl Module for Upload {
 
     fn collections(router: &Router, owners: &mut Owners) {
         owners.add_users(router, |it| Some(router.user_state(THIS, it)?.collection()));
-        let bridges = upload_usage::bridges(router).values();
+        let bridges = uploaders::bridges(router).values();
         owners.numbers.extend(bridges.map(Usage::collection));
         owners.files_since = u64::from(uploads(router).first_day) * DAY;
     }

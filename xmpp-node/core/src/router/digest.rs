@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
-use super::{Bridge, Domain, Level, Router, Session, checksum_numbers, legacy};
+use super::{Bridge, Domain, Level, Router, Session, checksum_numbers, legacy, merged};
 use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
 
@@ -138,7 +138,7 @@ impl Router {
                     polling,
                     each_module!(M => tagged::<M>(M::session(slots)))
                         .into_iter()
-                        .fold(0, u64::wrapping_add),
+                        .fold(merged::session_checksum(slots), u64::wrapping_add),
                 ));
             }
         }
@@ -146,7 +146,10 @@ impl Router {
         if *level > Level::default() {
             digest.add(level);
         }
-        each_module!(M => if *level >= M::SINCE { M::digest(&M::entry(modules).state, *level, &mut digest) });
+        each_module!(M => if *level >= M::SINCE {
+            merged::digest_before(M::NAME, modules, &mut digest);
+            M::digest(&M::entry(modules).state, *level, &mut digest);
+        });
         routes.digest(&mut digest);
         if !is_legacy {
             digest.add(&(former, self.budgets_set()));
@@ -186,9 +189,13 @@ fn domains(all: &BTreeMap<String, Domain>) -> Vec<(&str, &[u8])> {
 
 /// The checksum of a module's state of a user or session. It is 0 for the default, so that a new module changes no released digest.
 pub(super) fn tagged<M: Listed>(state: &impl Stored) -> u64 {
+    tagged_as(M::NAME, state)
+}
+
+pub(super) fn tagged_as(name: &str, state: &impl Stored) -> u64 {
     match state.checksum() {
         0 => 0,
-        own => M::NAME
+        own => name
             .bytes()
             .fold(own, |sum, byte| checksum_numbers([sum, byte.into()])),
     }
@@ -234,6 +241,14 @@ impl Digest {
         if self.gathered.len() > GATHERED {
             self.context.update(&self.gathered);
             self.gathered.clear();
+        }
+    }
+
+    /// Adds the checksum of a state, unless it is that of the default.
+    pub(crate) fn add_checksum(&mut self, state: &impl Stored) {
+        match state.checksum() {
+            0 => {}
+            checksum => self.add(&checksum),
         }
     }
 

@@ -1,7 +1,10 @@
 //! Calls the hooks of the modules, in the order of their list.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::format::encode_command;
+use super::merged::MergedCommand;
 use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
 use crate::data_form::Field;
 use crate::jid::BareJid;
@@ -43,21 +46,28 @@ pub struct ModuleCommand {
 
 impl ModuleCommand {
     pub(crate) fn wrap<M: Listed>(command: &M::Command) -> Command<'static> {
+        Self::wrap_as(M::NAME, command)
+    }
+
+    pub(super) fn wrap_as(name: &str, command: &impl Serialize) -> Command<'static> {
         Command::Module(Box::new(Self {
-            module: M::NAME.to_owned(),
-            encoded: Data(postcard::to_stdvec(command).unwrap_or_default().into()),
+            module: name.to_owned(),
+            encoded: Data(encode_command(command).unwrap_or_default().into()),
         }))
     }
 
     /// Whether this build knows the module and the command.
     pub(super) fn is_known(&self) -> bool {
         each_module!(M => self.decode::<M>().is_some()).contains(&true)
+            || MergedCommand::decode(self).is_some()
     }
 
     /// See [`Command::summary`].
     pub(super) fn summary(&self) -> (&'static str, Option<SessionId>) {
         let all = each_module!(M => self.decode::<M>().map(|it| (M::NAME, M::session_of(&it))));
-        all.into_iter().flatten().next().unwrap_or_default()
+        let merged = MergedCommand::decode(self).map(|it| it.summary());
+        let mut all = all.into_iter().flatten();
+        all.next().or(merged).unwrap_or_default()
     }
 
     /// See [`Module::fallback`].
@@ -67,7 +77,11 @@ impl ModuleCommand {
     }
 
     fn decode<M: Listed>(&self) -> Option<M::Command> {
-        (self.module == M::NAME).then(|| postcard::from_bytes(&self.encoded.0).ok())?
+        self.decode_as(M::NAME)
+    }
+
+    pub(super) fn decode_as<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        (self.module == name).then(|| postcard::from_bytes(&self.encoded.0).ok())?
     }
 }
 
@@ -88,6 +102,10 @@ impl Router {
         command: &ModuleCommand,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
+        if let Some(command) = MergedCommand::decode(command) {
+            return command.execute(&mut self.effects(context));
+        }
+
         let done = first!(self, M => {
         let decoded = command.decode::<M>().filter(|_| self.level >= Level::MODULE_COMMANDS);
         decoded.map(|decoded| M::command(&mut self.effects(context), decoded))

@@ -6,21 +6,28 @@
 //! ```
 //! Integers are little-endian. A module whose state is the default has no section. Below level 5, `legacy` writes the versions 5 to 8.
 //!
+//! The level decides which fields a section has (see `format`), and so its version. Only the
+//! kernel's section always has version 1, because it begins with the level itself.
+//!
 //! A snapshot is written from a clone that shares users, sessions and rooms with the state, so writing does not block `apply`. Values
 //! are encoded directly into the file and decoded directly from it, so the encoded state is never in memory.
 
 pub(super) mod metadata;
 pub(super) mod section;
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
+use serde::Serialize;
+
+use super::merged::{self, MergedSections};
 use super::{
     AnonymousUser, Domain, Level, LimitChange, Malformed, Newer, Polling, Router, SessionId, User,
-    legacy,
+    format, legacy,
 };
 use crate::jid::Jid;
-use crate::module::{Listed, Module, Stored};
+use crate::module::{Listed, Stored};
 use crate::modules::each_module;
 use metadata::Metadata;
 use section::{SectionReader, UNREADABLE, write_section};
@@ -28,8 +35,8 @@ use section::{SectionReader, UNREADABLE, write_section};
 const VERSION: u8 = 9;
 /// The tag and the version of the kernel's section.
 const KERNEL: (&str, u32) = ("kernel", 1);
-/// The same for what routes have besides their sessions.
-const ROUTES: (&str, u32) = ("routes", 1);
+/// The tag of the section for what routes have besides their sessions.
+const ROUTES: &str = "routes";
 
 /// The kernel's section after the level: former clusters, budgets, domains, and all else but texts.
 type Kernel = (
@@ -40,11 +47,7 @@ type Kernel = (
 );
 
 /// The section of a module: its three kinds of state.
-type Section<M> = (
-    <M as Module>::State,
-    Vec<(Jid, <M as Module>::User)>,
-    Vec<(SessionId, <M as Module>::Session)>,
-);
+pub(super) type Section<S, U = (), C = ()> = (S, Vec<(Jid, U)>, Vec<(SessionId, C)>);
 
 impl Router {
     /// Writes the state in the form that [`Self::read_snapshot`] reads.
@@ -55,6 +58,10 @@ impl Router {
         if self.level < Level::SECTIONS {
             return legacy::snapshot::write(self, out);
         }
+        format::writing(self.level, || self.write_sections(out))
+    }
+
+    fn write_sections(&self, out: &mut dyn Write) -> io::Result<()> {
         let metadata = metadata::of(
             self,
             |it| (it.detach_seconds, &it.polling),
@@ -74,7 +81,7 @@ impl Router {
         )?;
         metadata::write_texts(self, out)?;
         if let Some(routes) = self.stored_routes() {
-            write_section(out, &(ROUTES, routes))?;
+            write_section(out, &(ROUTES, self.level.section_version(), routes))?;
         }
         let users = self.users.iter().map(|(jid, user)| (jid.as_str(), user));
         let users: Vec<_> = users.collect();
@@ -87,22 +94,17 @@ impl Router {
         users: &[(&str, &User)],
         out: &mut dyn Write,
     ) -> io::Result<()> {
-        fn changed<'a, K, S: Stored + 'a>(
-            all: impl Iterator<Item = (K, &'a S)>,
-        ) -> Vec<(K, &'a S)> {
-            let default = S::default();
-            match size_of::<S>() {
-                0 => Vec::new(),
-                _ => all.filter(|(_, state)| **state != default).collect(),
-            }
+        if self.level < Level::MERGED_SECTIONS {
+            merged::write_before(M::NAME, self, users, out)?;
         }
-        let state = &M::entry(&self.modules).state;
-        let users = changed(users.iter().map(|(jid, it)| (*jid, M::user(&it.slots))));
-        let sessions = changed(self.sessions().map(|(id, it)| (id, M::session(&it.slots))));
-        if users.is_empty() && sessions.is_empty() && *state == M::State::default() {
-            return Ok(());
-        }
-        write_section(out, &(M::NAME, M::VERSION, state, users, sessions))
+
+        write_states(
+            out,
+            (M::NAME, self.level.section_version()),
+            &M::entry(&self.modules).state,
+            users.iter().map(|(jid, it)| (*jid, M::user(&it.slots))),
+            self.sessions().map(|(id, it)| (id, M::session(&it.slots))),
+        )
     }
 
     /// Reads the state that [`Self::write_snapshot`] wrote. `input` must end after it.
@@ -133,7 +135,12 @@ impl Router {
             return Err(invalid(Newer::new("section version", version)));
         }
         let level = read_level(&mut section)?;
-        let (former, budgets, domains, metadata): Kernel = section.last_value()?;
+        let kernel = format::reading(level, || section.last_value())?;
+        format::reading(level, || Self::read_after_kernel(level, kernel, input))
+    }
+
+    fn read_after_kernel(level: Level, kernel: Kernel, input: &mut dyn Read) -> io::Result<Self> {
+        let (former, budgets, domains, metadata) = kernel;
         let mut router = metadata.restore(
             input,
             |it, added| (it.detach_seconds, it.polling) = added,
@@ -147,40 +154,49 @@ impl Router {
         router
             .set_limits(&budgets)
             .map_err(|_| malformed(UNREADABLE))?;
+
+        let mut merged = (level < Level::MERGED_SECTIONS).then(MergedSections::default);
         loop {
             let mut section = SectionReader::open(input)?;
             if section.remaining() == 0 {
-                return Ok(router);
+                break;
             }
-            let (tag, version): (String, u32) = section.value()?;
-            if (tag.as_str(), version) == ROUTES {
-                router.restore_routes(section.last_value()?)?;
-                continue;
-            }
-            let known = each_module!(M => tag == M::NAME && router.read_module::<M>(version, &mut section)?);
-            if !known.contains(&true) {
-                return Err(invalid(Newer::new("section version", version)));
-            }
+            router.read_section(&mut section, merged.as_mut())?;
         }
+        if let Some(merged) = merged {
+            merged.restore(&mut router);
+        }
+        Ok(router)
     }
 
-    /// Returns whether this build knows the version.
-    fn read_module<M: Listed>(
+    fn read_section(
         &mut self,
-        version: u32,
         section: &mut SectionReader<'_>,
-    ) -> io::Result<bool> {
-        let (state, users, sessions): Section<M> = if version == M::VERSION {
-            section.last_value()?
-        } else {
-            let Some(upgraded) = M::upgrade(version, &section.unread_bytes()?) else {
-                return Ok(false);
-            };
-            match postcard::take_from_bytes(&upgraded) {
-                Ok((section, [])) => section,
-                _ => return Err(malformed(UNREADABLE)),
-            }
-        };
+        merged: Option<&mut MergedSections>,
+    ) -> io::Result<()> {
+        let (tag, version): (String, u32) = section.value()?;
+        let newer = || invalid(Newer::new("section version", version));
+        match version.cmp(&self.level.section_version()) {
+            Ordering::Less => return Err(malformed(UNREADABLE)),
+            Ordering::Equal => {}
+            Ordering::Greater => return Err(newer()),
+        }
+
+        if tag == ROUTES {
+            return self.restore_routes(section.last_value()?);
+        }
+        if let Some(merged) = merged
+            && merged.read(&tag, section)?
+        {
+            return Ok(());
+        }
+        each_module!(M => if tag == M::NAME { return self.read_module::<M>(section) });
+        Err(newer())
+    }
+
+    fn read_module<M: Listed>(&mut self, section: &mut SectionReader<'_>) -> io::Result<()> {
+        let (state, users, sessions): Section<M::State, M::User, M::Session> =
+            section.last_value()?;
         M::entry_mut(&mut self.modules).state = state;
         for (jid, state) in users {
             self.restore_user::<M>(&jid, state);
@@ -190,7 +206,7 @@ impl Router {
                 *M::session_mut(&mut session.slots) = state;
             }
         }
-        Ok(true)
+        Ok(())
     }
 
     pub(super) fn restore_user<M: Listed>(&mut self, jid: &Jid, state: M::User) {
@@ -209,6 +225,37 @@ impl Router {
             .map(|it| M::session(&it.slots).size());
         M::entry(&self.modules).state.size() + users.chain(sessions).sum::<u64>()
     }
+}
+
+/// Writes a [`Section`] with the states that differ from their defaults, if there are any.
+pub(super) fn write_states<'a, S: Stored, U: Stored + 'a, C: Stored + 'a>(
+    out: &mut dyn Write,
+    head: (&str, u32),
+    state: &S,
+    users: impl Iterator<Item = (impl Serialize, &'a U)>,
+    sessions: impl Iterator<Item = (impl Serialize, &'a C)>,
+) -> io::Result<()> {
+    let (users, sessions) = (changed(users), changed(sessions));
+    if users.is_empty() && sessions.is_empty() && changed([((), state)].into_iter()).is_empty() {
+        return Ok(());
+    }
+    write_section(out, &(head, state, users, sessions))
+}
+
+/// The states that differ from the default in a field that is written at this level.
+fn changed<'a, K, S: Stored + 'a>(all: impl Iterator<Item = (K, &'a S)>) -> Vec<(K, &'a S)> {
+    if size_of::<S>() == 0 {
+        return Vec::new();
+    }
+
+    let default = S::default();
+    let encoded = postcard::to_stdvec(&default).unwrap_or_default();
+    // The encoding of a longer value stops at the end of this buffer.
+    let mut buffer = encoded.clone();
+    let mut is_encoded_alike =
+        |state: &S| postcard::to_slice(state, &mut buffer).is_ok_and(|it| *it == *encoded);
+    all.filter(|(_, state)| **state != default && !is_encoded_alike(state))
+        .collect()
 }
 
 /// Reads the level by itself, since what follows an unknown level may have another form.

@@ -404,8 +404,9 @@ pub(super) fn short(item: &Item) -> String {
 /// Checks that everything derived from rooms follows from them.
 fn check_rooms(router: &Router) {
     let rooms = &Muc::entry(&router.modules).state;
-    let stored = postcard::to_stdvec(rooms).expect("encodable");
-    assert!(*rooms == postcard::from_bytes(&stored).expect("readable"));
+    let stored = format::writing(Level::NEWEST, || postcard::to_stdvec(rooms)).expect("encodable");
+    let read = format::reading(Level::NEWEST, || postcard::from_bytes(&stored));
+    assert!(*rooms == read.expect("readable"));
     for (name, room) in router.rooms() {
         let Room {
             occupants,

@@ -14,6 +14,7 @@ pub(super) mod offline;
 use std::ops::Deref;
 
 use super::digest::tagged;
+use super::merged;
 use super::{
     ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Offline,
     Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
@@ -112,7 +113,7 @@ impl Checksums {
         let anonymous = temporary.as_deref().map(checksum);
         let modules = each_module!(M => tagged::<M>(M::user(slots)))
             .into_iter()
-            .fold(0, u64::wrapping_add);
+            .fold(merged::user_checksum(slots), u64::wrapping_add);
         let parts = [
             checksum(jid.domain()),
             credentials,

@@ -1,6 +1,6 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
 
-use xmpp_core::modules::disabled_chat::{self, Selection};
+use xmpp_core::modules::store::disabled_chat::{self, Selection};
 use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};

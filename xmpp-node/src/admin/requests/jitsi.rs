@@ -10,8 +10,8 @@ mod overview;
 mod settings;
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{self, Site};
-use xmpp_core::modules::jitsi_rules::{self, Rules};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiLogin, JitsiProgram, RoomService,
@@ -239,10 +239,10 @@ impl Node {
     }
 
     async fn put_rules(&self, rules: Rules) -> Result<(), AdminError> {
-        if jitsi_rules::rules(&self.streams.applied.router()) == rules {
+        if rules::rules(&self.streams.applied.router()) == rules {
             return Ok(());
         }
-        let command = jitsi_rules::Command::Set(rules).into();
+        let command = rules::Command::Set(rules).into();
         let done = self.configure_at_level(&command, Level::JITSI_RULES).await;
         done.map_err(|error| self.level_failure(error, Level::JITSI_RULES))
     }

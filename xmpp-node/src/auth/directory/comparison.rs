@@ -12,7 +12,7 @@ use futures::{StreamExt as _, stream};
 use tokio::task::coop::consume_budget;
 use tokio::time::Instant;
 use xmpp_core::modules::accounts::Account;
-use xmpp_core::modules::local_accounts::Mark;
+use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::time::Timestamp;
 

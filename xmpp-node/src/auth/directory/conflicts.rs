@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use tracing::warn;
-use xmpp_core::modules::{accounts, local_accounts};
+use xmpp_core::modules::accounts::{self, local_accounts};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{DirectoryConflict, DirectoryConflictKind};
 

@@ -6,8 +6,8 @@
 //! Where no ids can be compared, a name is trusted only if nothing indicates that its owner has
 //! left. Conflicts are not replicated: each node reports those that it has seen.
 
+use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::modules::accounts::{Account, DisabledBy};
-use xmpp_core::modules::local_accounts::Mark;
 
 use super::Person;
 

@@ -1,7 +1,7 @@
 //! Links accounts to the persons of a directory: at a login, and at an administrator's request.
 
 use tracing::{info, warn};
-use xmpp_core::modules::local_accounts::Mark;
+use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::{AdminError, DirectoryConflictKind, DirectoryFault, ErrorCode};
 

@@ -2,10 +2,10 @@
 //!
 //! Such a lobby keeps its conference while somebody waits in it, because the focus leaves a conference that nobody enters.
 
+use super::rules::{claims, rules};
 use super::state::standing;
 use super::{Site, breakout, lobby};
 use crate::jid::BareJid;
-use crate::modules::jitsi_rules::{claims, rules};
 use crate::modules::muc;
 use crate::router::{Effects, Router, SessionId};
 

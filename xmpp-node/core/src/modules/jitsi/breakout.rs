@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use super::listing::{announce, update};
 use super::notice::notice;
+use super::rules::rules;
 use super::site::Service;
 use super::state::{change_standing, check_budget, standing, uuid};
 use super::{REFUSED, Request, Site, THIS, change, conference, join, main_room, rooms};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
-use crate::modules::jitsi_rules::rules;
 use crate::modules::muc::{self, Admission, Affiliation, Occupant, Traits};
 use crate::router::{Effects, Router, SessionId};
 

@@ -1,13 +1,13 @@
 //! Who may enter a conference, its lobby or one of its breakout rooms, and with which affiliation. `muc` then checks bans, password and nick.
 
 use super::notice::Rejection;
+use super::rules::{claims, rules};
 use super::site::{Service, is_health_check};
 use super::state::standing;
 use super::{Request, Site, THIS, auto_lobby, breakout, conference, lobby, main_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
-use crate::modules::jitsi_rules::{claims, rules};
 use crate::modules::muc::{self, Admission, Affiliation};
 use crate::ns;
 use crate::router::{Effects, Router, SessionId};

@@ -1,7 +1,7 @@
 //! Display names that a token fixes: by the feature `name-readonly`, or with the rule `token_names`.
 
 use super::Request;
-use crate::modules::jitsi_rules::{claims, rules};
+use super::rules::{claims, rules};
 use crate::ns;
 use crate::router::Router;
 use crate::stanza::{Kind, RoutedStanza};

@@ -244,7 +244,7 @@ pub(super) fn is_health_check(room: BareJid<'_>) -> bool {
 pub(super) fn set(cx: &mut Effects<'_>, new: Option<Box<Site>>) -> Result<(), ConfigureError> {
     let old = cx.state(THIS).site.as_ref();
     let Some(mut new) = new else {
-        cx.change_state(THIS, |all| *all = Conferences::default());
+        cx.change_state(THIS, Conferences::remove_site);
         return Ok(());
     };
     let is_ours = |domain: &str| old.is_some_and(|it| it.below(domain).is_some());

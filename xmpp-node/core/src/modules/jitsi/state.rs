@@ -15,12 +15,16 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::moderation::Moderation;
 use super::polls::Poll;
 use super::records::{OVERHEAD, Records, Tally};
+use super::rules::Rules;
 use super::speakers::Speaker;
 use super::{Site, THIS, conference};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
-use crate::router::{Effects, Level, Party, Priority, Router, SessionId, Shared, checksum_numbers};
+use crate::router::{
+    ConferenceClaims, Effects, Level, Merged, Party, Priority, Router, SessionId, Shared,
+    checksum_numbers,
+};
 
 /// Bytes for a room, and for each of its participants.
 const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
@@ -33,6 +37,7 @@ const NAME_CHARACTERS: usize = 100;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Conferences {
     pub(super) site: Option<Shared<Site>>,
+    pub(crate) rules: Merged<Rules>,
     /// The conference of each lobby and of each breakout room, also of one that is only reserved.
     pub(super) parents: Records<Jid>,
     /// Clones share the conferences until they change.
@@ -91,7 +96,10 @@ pub(super) struct Head {
 
 /// What is known of a client.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Participant(pub(super) Option<Box<Standing>>);
+pub(crate) struct Participant {
+    standing: Option<Box<Standing>>,
+    pub(crate) claims: Merged<ConferenceClaims>,
+}
 
 /// See [`Participant`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,6 +165,14 @@ impl Conferences {
         self.map.iter().map(|(room, it)| (room, &**it))
     }
 
+    /// Removes the site and all conferences. The rules have a command of their own.
+    pub(super) fn remove_site(&mut self) {
+        *self = Self {
+            rules: self.rules,
+            ..Self::default()
+        };
+    }
+
     /// The conference whose time comes first.
     pub(super) fn next_due(&self) -> Option<(u64, &Jid)> {
         self.due.first().map(|(time, room)| (*time, room))
@@ -212,16 +228,17 @@ impl Serialize for Conferences {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let all: Vec<(&str, &Conference)> =
             self.iter().map(|(room, it)| (room.as_str(), it)).collect();
-        (&self.site, &self.parents, all).serialize(serializer)
+        (&self.site, &self.parents, all, &self.rules).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Conferences {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (site, parents, all): (_, _, Vec<(String, Conference)>) =
+        let (site, parents, all, rules): (_, _, Vec<(String, Conference)>, _) =
             Deserialize::deserialize(deserializer)?;
         let mut conferences = Self {
             site,
+            rules,
             parents,
             ..Self::default()
         };
@@ -235,16 +252,18 @@ impl<'de> Deserialize<'de> for Conferences {
 
 impl Stored for Participant {
     fn size(&self) -> u64 {
-        self.0.as_ref().map_or(0, |it| Tally::of(it).bytes)
+        self.standing.as_ref().map_or(0, |it| Tally::of(it).bytes)
     }
 
     fn checksum(&self) -> u64 {
-        self.0.as_ref().map_or(0, |it| Tally::of(it).checksum)
+        self.standing
+            .as_ref()
+            .map_or(0, |it| Tally::of(it).checksum)
     }
 }
 
 pub(super) fn standing(router: &Router, session: SessionId) -> Option<&Standing> {
-    router.session_state(THIS, session)?.0.as_deref()
+    router.session_state(THIS, session)?.standing.as_deref()
 }
 
 pub(super) fn change_standing<T>(
@@ -252,7 +271,9 @@ pub(super) fn change_standing<T>(
     session: SessionId,
     change: impl FnOnce(&mut Standing) -> T,
 ) -> Option<T> {
-    cx.change_session(THIS, session, |it| change(it.0.get_or_insert_default()))
+    cx.change_session(THIS, session, |it| {
+        change(it.standing.get_or_insert_default())
+    })
 }
 
 /// Whether moderators may add something to a room: so many bytes, if that can be much.

@@ -14,11 +14,13 @@ use super::join::put_new_room;
 use super::owner::configure_room;
 use super::presence::change_occupant;
 use super::shares;
-use super::{Affiliation, Occupant, RoomSettings, THIS, change_room, find_occupant, find_room};
+use super::{
+    Affiliation, Occupant, RoomSettings, THIS, change_room, destroyed_rooms, find_occupant,
+    find_room, room_history,
+};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
-use crate::modules::{destroyed_rooms, room_history};
 use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;

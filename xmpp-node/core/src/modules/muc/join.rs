@@ -19,12 +19,11 @@ use super::presence::{introduction, presence_in_room};
 use super::shared_nicks::{Recipient, put_client, shares_nick};
 use super::{
     Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
-    change_room, find_occupant, find_room,
+    change_room, destroyed_rooms, find_occupant, find_room,
 };
 use super::{remote, shares, stored_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
-use crate::modules::destroyed_rooms;
 use crate::ns;
 use crate::router::{Effects, Level, Party, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};

@@ -8,12 +8,12 @@ use super::guards::{admitted_as, has_guards};
 use super::shares;
 use super::{
     Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
-    find_room, may_replace,
+    destroyed_rooms, find_room, may_replace,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
-use crate::modules::{destroyed_rooms, incarnation};
+use crate::modules::incarnation;
 use crate::ns;
 use crate::router::{Effects, Level, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};

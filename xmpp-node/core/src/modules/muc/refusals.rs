@@ -1,10 +1,9 @@
 //! The errors by which a room refuses a stanza.
 
-use super::{RoomRequest, find_room};
+use super::{RoomRequest, destroyed_rooms, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{Jid, percent_encoded};
 use crate::module::{Fact, Outcome};
-use crate::modules::destroyed_rooms;
 use crate::ns;
 use crate::router::{Level, Router};
 use crate::stanza::{Kind, RoutedStanza};

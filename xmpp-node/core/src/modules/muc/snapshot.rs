@@ -1,6 +1,7 @@
 //! The chat rooms, as the snapshot contains them from version 7 on.
 //!
-//! Every later build reads these bytes, so neither the types below nor those of their fields may change.
+//! Every later build reads these bytes, so the types below and those of their fields may gain only
+//! [`Added`](crate::router::Added) fields.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +30,7 @@ impl Serialize for Rooms {
             StoredLeaves::new(self),
             StoredSharedNicks::new(self),
             Additions::new(self),
+            (&self.tombstones, &self.histories),
         )
             .serialize(serializer)
     }
@@ -36,9 +38,10 @@ impl Serialize for Rooms {
 
 impl<'de> Deserialize<'de> for Rooms {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Deserialize::deserialize(deserializer).map(|(rooms, departed, shared, additions)| {
-            StoredRooms::restored(rooms, departed, shared, additions)
-        })
+        let (rooms, departed, shared, additions, merged) = Deserialize::deserialize(deserializer)?;
+        let mut rooms = StoredRooms::restored(rooms, departed, shared, additions);
+        (rooms.tombstones, rooms.histories) = merged;
+        Ok(rooms)
     }
 }
 

@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::deferred_leaves::DeferredLeave;
+use super::destroyed_rooms::Tombstones;
+use super::room_history::Histories;
 use super::{Affiliation, Counted, Room, RoomService};
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
+use crate::router::Merged;
 use crate::shared_map::SharedMap;
 
 /// All rooms.
@@ -18,6 +21,8 @@ pub(crate) struct Rooms {
     pub(super) further: BTreeMap<String, RoomService>,
     /// Departures that were put off, by `room/nick`.
     pub(crate) departed: Counted<DeferredLeave>,
+    pub(crate) tombstones: Merged<Tombstones>,
+    pub(crate) histories: Merged<Histories>,
     /// Clones share the rooms until they change, so a clone for a snapshot copies none.
     map: JidMap<Arc<Room>>,
     /// The bytes that the rooms count for.

@@ -1,9 +1,9 @@
 //! An administrator deletes one file.
 
 use super::usage::{self, day_of};
-use super::{Deletion, FileId, Head, THIS, uploads};
+use super::{Deletion, FileId, Head, THIS, uploaders, uploads};
 use crate::jid::BareJid;
-use crate::modules::{store, upload_usage};
+use crate::modules::store;
 use crate::router::{Effects, Router};
 
 /// Whether this user has uploaded the file, and the file has not expired.
@@ -15,7 +15,7 @@ pub fn is_owner(router: &Router, user: BareJid<'_>, file: FileId) -> bool {
 /// The domain of the bridge that has uploaded the file, unless the file has expired.
 #[must_use]
 pub fn bridge_of(router: &Router, file: FileId) -> Option<&str> {
-    let mut all = upload_usage::bridges(router).keys().map(String::as_str);
+    let mut all = uploaders::bridges(router).keys().map(String::as_str);
     all.find(|it| has_file(router, it, file))
 }
 

@@ -6,6 +6,7 @@
 //! [`BRIDGE_QUOTAS`] daily quotas. All bridges together may use half of the space, so that users keep the other half.
 
 use super::slots::{self, USER_SLOTS};
+use super::uploaders::Usage;
 use super::usage::{self, DAY, day_of};
 use super::{FileId, Head, Settings, THIS, takes_part, uploads};
 use crate::data_form::{DataForm, Field};
@@ -13,7 +14,6 @@ use crate::error::StanzaCondition;
 use crate::module::{Envelope, Outcome};
 use crate::modules::disco::{features, identity};
 use crate::modules::shares;
-use crate::modules::upload_usage::Usage;
 use crate::ns;
 use crate::router::{Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::uploaders::{Bytes, Usage, bridges, change_bridges};
 use super::{FileId, Head, Settings, THIS, uploads};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Content};
-use crate::modules::upload_usage::{Bytes, Usage, bridges, change_bridges};
 use crate::router::{Budget, Effects, Held, Pool, Priority, Router, Tally};
 
 /// In milliseconds.

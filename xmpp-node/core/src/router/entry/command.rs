@@ -5,6 +5,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::router::format::encode_command;
 use crate::router::{
     BridgeLimits, Domain, Level, LimitChange, Limits, ModuleCommand, Newer, Poll, RouteStep,
     SessionId, TokenClaims,
@@ -357,7 +358,7 @@ impl Command<'_> {
     /// Never: postcard refuses only types that cannot be encoded, and this one can.
     #[must_use]
     pub fn encode(&self) -> Bytes {
-        Bytes::from(postcard::to_stdvec(self).expect("every command can be encoded"))
+        Bytes::from(encode_command(self).expect("every command can be encoded"))
     }
 
     /// Whether it can add or remove a domain, a bridge or a service.

@@ -3,7 +3,7 @@
 //! ```text
 //! version u8 | length u64 | level (from 6), metadata, additions (from 7), deferred leaves (from 8) | text of all queued stanzas
 //! ```
-//! These bytes contain the stored types of five modules. A module that changes such a type must leave its present form here.
+//! These bytes contain the stored types of five modules. These may gain only `Added` fields.
 
 use std::io::{self, Read, Write};
 

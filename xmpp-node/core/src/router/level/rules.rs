@@ -19,6 +19,12 @@ impl Level {
             .find(|(first, _)| self >= *first)
             .map_or("0.1", |(_, version)| version)
     }
+
+    /// The version that the sections of a snapshot have at this level: 1 until level 6, and one more
+    /// for each later level.
+    pub(in crate::router) fn section_version(self) -> u32 {
+        1 + u32::from(self.0.saturating_sub(V0_4.0))
+    }
 }
 
 /// The rules of release 0.2.

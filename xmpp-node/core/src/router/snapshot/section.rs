@@ -61,16 +61,6 @@ impl<'a> SectionReader<'a> {
         }
     }
 
-    /// All unread bytes.
-    pub(super) fn unread_bytes(&mut self) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        self.input.read_to_end(&mut bytes)?;
-        match self.remaining() {
-            0 => Ok(bytes),
-            _ => Err(malformed(UNREADABLE)),
-        }
-    }
-
     fn failed(&mut self, error: io::Error) -> postcard::Error {
         self.error = Some(error);
         postcard::Error::DeserializeUnexpectedEnd

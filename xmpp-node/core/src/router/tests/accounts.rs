@@ -2,8 +2,8 @@
 
 use super::any_domain::Clients;
 use super::*;
+use crate::modules::accounts::local_accounts::{self, Mark};
 use crate::modules::accounts::{self, Account, DisabledBy};
-use crate::modules::local_accounts::{self, Mark};
 use crate::modules::{password, transfer};
 use crate::scram::Hash;
 

@@ -6,12 +6,137 @@
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
+use crate::modules::accounts::local_accounts::Mark;
+use crate::modules::jitsi::rules;
 use crate::modules::muc::deferred_leaves::DeferredLeave;
 use crate::modules::muc::shared_nicks::Client;
+use crate::modules::store::disabled_chat::Selection;
 use crate::stanza::{Kind, RoutedStanza};
 
 /// The newest version, if it is not released yet.
 const UNRELEASED: Option<u8> = None;
+
+/// The sections that only level 6 has.
+pub(super) const MERGED: [&str; 6] = [
+    "jitsi_rules",
+    "upload_usage",
+    "local_accounts",
+    "disabled_chat",
+    "destroyed_rooms",
+    "room_history",
+];
+
+/// The code of release 0.4.0 has written this snapshot. Every module has state in it.
+const LEVEL_6: &[u8] = include_bytes!("../../../testdata/snapshot-9-level-6");
+
+#[test]
+fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
+    let router = restored(LEVEL_6).expect("readable");
+    assert_eq!(router.level, Level(6));
+    assert!(snapshot(&router) == LEVEL_6, "it is written otherwise");
+
+    let tags = section_tags(&router);
+    assert!(MERGED.iter().all(|it| tags.contains(*it)), "{tags:?}");
+
+    let digests = [router.digest(), router.configuration_digest()];
+    assert_eq!(
+        digests.map(|it| it[..16].to_owned()),
+        ["4a0cf9fa8aedcf2b", "fb70e49b48a335c9"]
+    );
+    assert_eq!(router.persistent_bytes(), 7301);
+}
+
+#[test]
+fn level_7_moves_six_sections_into_their_owners_and_loses_nothing() {
+    let before = restored(LEVEL_6).expect("readable");
+    let mut raised = before.clone();
+    let context = &mut Context::new(0, 0, Vec::new());
+    raised.raise(Level(7), context).expect("the next level");
+
+    let mut expected = section_tags(&before);
+    expected.retain(|it| !MERGED.contains(&it.as_str()));
+    assert_eq!(section_tags(&raised), expected);
+
+    let read = restored(&snapshot(&raised)).expect("readable");
+    assert!(read == raised, "it is read otherwise");
+    assert_eq!(read.digest(), raised.digest());
+    assert_eq!(read.budgets(), before.budgets());
+    assert!(read.modules == before.modules, "the state has changed");
+}
+
+#[test]
+fn the_level_decides_the_version_of_a_section() {
+    for (level, version) in [(5, 1), (6, 1), (7, 2)] {
+        let mut router = restored(LEVEL_6).expect("readable");
+        router.level = Level(level);
+        let mut bytes = snapshot(&router).to_vec();
+        let tag = b"\x08accounts";
+        let at = bytes.windows(tag.len()).rposition(|it| it == tag);
+        let at = at.expect("the section") + tag.len();
+        assert_eq!(bytes[at], version);
+
+        for (other, is_newer) in [(version - 1, false), (version + 1, true)] {
+            bytes[at] = other;
+            let error = restored(&bytes).expect_err("is refused").to_string();
+            assert_eq!(error.contains("newer release"), is_newer, "{error}");
+        }
+    }
+}
+
+/// Members of release 0.4.0 must decode these commands, and its logs contain them.
+#[test]
+fn the_commands_of_merged_modules_keep_their_names_and_their_level() {
+    let selection = Selection {
+        pep: true,
+        ..Selection::default()
+    };
+    let rules = Command::from(rules::Command::Set(rules::Rules::default()));
+    for (command, name, bytes) in [
+        (selection.into(), "disabled_chat", &b"\0\x01\0\0\0"[..]),
+        (rules, "jitsi_rules", &[0; 7][..]),
+        (
+            accounts::mark("ann", Mark::Local),
+            "local_accounts",
+            &b"\0\x10ann@example.test\x01"[..],
+        ),
+    ] {
+        let released = postcard::to_stdvec(&(name, bytes)).expect("encodable");
+        assert_eq!(command.encode()[1..], released);
+        assert_eq!(command.summary(), (name, None));
+
+        for (level, expected) in [(5, Err(ConfigureError::LevelTooLow)), (6, Ok(()))] {
+            let mut harness = rooms::Place::new().at_level(Level(level)).harness;
+            harness.events.clear();
+            harness.propose(1, &command);
+            let [ApplyEvent::Configured { result, .. }] = harness.events[..] else {
+                panic!("{:?}", harness.events);
+            };
+            assert_eq!(result, expected, "{name}");
+        }
+    }
+}
+
+/// The tags of the sections that follow the texts in the snapshot of a state.
+pub(super) fn section_tags(router: &Router) -> BTreeSet<String> {
+    fn take_section<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
+        let (length, tail) = rest.split_first_chunk().expect("a length");
+        let section;
+        (section, *rest) = tail.split_at(u64::from_le_bytes(*length) as usize);
+        section
+    }
+
+    let (bytes, mut texts) = (snapshot(router), Vec::new());
+    snapshot::metadata::write_texts(router, &mut texts).expect("in memory");
+    let mut rest = &bytes[1..];
+    take_section(&mut rest);
+    rest = &rest[texts.len()..];
+
+    let sections = std::iter::repeat_with(|| take_section(&mut rest));
+    sections
+        .take_while(|it| !it.is_empty())
+        .map(|it| postcard::from_bytes(it).expect("a tag"))
+        .collect()
+}
 
 /// Every build must read and write these bytes. If this test fails, a type that the snapshot contains has changed. If
 /// its version is released, the state needs a new version, see ARCHITECTURE.md.

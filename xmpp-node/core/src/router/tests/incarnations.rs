@@ -3,7 +3,8 @@
 use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
 use crate::jid::BareJid;
-use crate::modules::{acme, disabled_chat, incarnation, muc, web_accounts};
+use crate::modules::store::disabled_chat;
+use crate::modules::{acme, incarnation, muc, web_accounts};
 
 /// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not the first of her name.
 pub(super) fn use_administration(place: &mut Place) {

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use super::any_domain::Clients;
 use super::*;
+use crate::modules::jitsi::rules as jitsi_rules;
 use crate::modules::jitsi::{self, Features, Site};
-use crate::modules::jitsi_rules;
 use crate::modules::muc::ServicePolicy;
 
 const ROOM: &str = "hall@muc.meet.test";

@@ -5,8 +5,8 @@
 use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
+use crate::modules::accounts::local_accounts::Mark;
 use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::local_accounts::Mark;
 use crate::modules::origins;
 use crate::modules::{abuse, archive, erasure, password, push, sizing::ExpectedUsers, transfer};
 use crate::stanza::{Kind, RoutedStanza};
@@ -92,7 +92,7 @@ fn used() -> Place {
 
 /// Jitsi has a rule, and Ann's session has a claim.
 fn use_jitsi_rules(place: &mut Place) {
-    use crate::modules::jitsi_rules::{Command, Rules};
+    use crate::modules::jitsi::rules::{Command, Rules};
     let rules = Rules {
         token_lobby_bypass: true,
         ..Rules::default()

@@ -1,12 +1,14 @@
 //! Random traffic at the released levels must lead to the states that those releases reach, after every entry.
 //!
 //! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for levels 0 to 4, with the type names
-//! of that commit, and commit b94adc5 for level 5.
+//! of that commit, commit b94adc5 for level 5, and commit bfe4ffb for level 6.
 
 mod chat;
+mod level_6;
 
 use ring::digest::{Context, SHA256};
 
+use super::frozen::{MERGED, section_tags};
 use super::*;
 use crate::modules::store::Model;
 
@@ -238,6 +240,7 @@ impl Traffic {
 /// A hash over the digests and snapshots of some runs at a level.
 fn run(level: u16, has_chat: bool) -> String {
     let mut all = Context::new(&SHA256);
+    let mut tags = BTreeSet::new();
     for seed in 0..6 {
         // Every other run fills queues and quotas.
         let tight = Limits {
@@ -247,7 +250,7 @@ fn run(level: u16, has_chat: bool) -> String {
         };
         let mut harness = Harness::with_limits([Limits::default(), tight][seed % 2]);
         // A shared bridge chooses a connection by the sender, which for some errors is the first domain. So twins can differ by right.
-        harness.twins.take_if(|_| Level(level).is_legacy());
+        harness.twins.take_if(|_| level < 5);
         for to in (1..=level).map(Level) {
             harness.propose(1, &Command::Raise { to });
         }
@@ -270,10 +273,13 @@ fn run(level: u16, has_chat: bool) -> String {
         if has_chat {
             traffic.start_chat();
         }
-        for _ in 0..800 {
+        for step in 0..800 {
             traffic.step();
             if has_chat {
                 traffic.chat_step(&mut store);
+            }
+            if has_chat && level >= 6 {
+                traffic.level_6_step();
             }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
@@ -281,8 +287,18 @@ fn run(level: u16, has_chat: bool) -> String {
             let bytes = snapshot(router);
             assert!(level < 5 || restored(&bytes).expect("whole") == *router);
             all.update(&bytes);
+            if level >= 6 {
+                all.update(format!("{:?}", (router.deadline(), router.budgets())).as_bytes());
+            }
+            if has_chat && level == 6 && step % 8 == 0 {
+                tags.extend(section_tags(router));
+            }
         }
         assert_eq!(store.cursor > 0, has_chat, "the traffic reaches the store");
+    }
+    if has_chat && level == 6 {
+        let missing = MERGED.iter().filter(|it| !tags.contains(**it));
+        assert_eq!(missing.collect::<Vec<_>>(), [&""; 0], "unused sections");
     }
     format!("{:?}", all.finish())[7..23].to_owned()
 }
@@ -303,6 +319,12 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_2() {
 fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_3() {
     let expected = ["efc8e210ee621807", "f67072b656af09d9"];
     assert_eq!([false, true].map(|has_chat| run(5, has_chat)), expected);
+}
+
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_4() {
+    let expected = ["", ""];
+    assert_eq!([false, true].map(|has_chat| run(6, has_chat)), expected);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Copies the rules of conferences between the type of the admin API and those of the router, which know nothing of each other.
 
+use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{Features, Site};
-use xmpp_core::modules::jitsi_rules::{self, Rules};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::JitsiFeatures;
 
@@ -15,7 +15,7 @@ macro_rules! conversions {
 
         pub(super) fn in_force(router: &Router, site: &Site) -> JitsiFeatures {
             let Features { $($feature),* } = site.features;
-            let Rules { $($rule),* } = jitsi_rules::rules(router);
+            let Rules { $($rule),* } = rules::rules(router);
             JitsiFeatures { $($feature,)* $($rule,)* }
         }
     };

@@ -174,8 +174,7 @@ fn histories_migrate_at_level_6_and_end_with_their_room() {
         .into_iter()
         .for_each(|it| chat.leave(it));
     chat.serve();
-    let state =
-        &crate::modules::room_history::RoomHistory::entry(&chat.harness.router.modules).state;
+    let state = &Muc::entry(&chat.harness.router.modules).state.histories;
     assert_eq!(
         (state.checksum(), chat.harness.router.deadline()),
         (0, None)

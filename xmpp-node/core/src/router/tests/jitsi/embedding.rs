@@ -2,7 +2,7 @@
 
 use super::lobby::{LOBBY, admit, knock};
 use super::*;
-use crate::modules::jitsi_rules::Rules;
+use crate::modules::jitsi::rules::Rules;
 
 /// An installation whose conference was created under these rules.
 fn ruled(change: impl FnOnce(&mut Rules)) -> Meet {

@@ -1,6 +1,6 @@
 //! Remembers destroyed persistent rooms, so that the bookmark of an absent member does not create them again with default settings.
 //!
-//! It is a separate module because the stored form of rooms is frozen. It keeps only a hash of each room's JID.
+//! It keeps only a hash of each room's JID.
 //!
 //! Bounds: [`MAX_TOMBSTONES`], each for [`LIFETIME`]. Beyond that, the party that has destroyed the most rooms loses its oldest tombstone.
 
@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::THIS;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, NoCommand, Stored};
+use crate::module::Stored;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, Shared, checksum,
 };
@@ -20,11 +21,6 @@ const LIFETIME: u64 = 31 * 24 * HOUR;
 const MAX_TOMBSTONES: usize = 10_000;
 /// A longer JID of an alternate venue is not kept.
 const VENUE_BYTES: usize = 256;
-
-#[derive(Clone, Copy)]
-pub(crate) struct DestroyedRooms(());
-
-const THIS: DestroyedRooms = DestroyedRooms(());
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tombstones {
@@ -63,6 +59,10 @@ impl Stored for Tombstones {
 }
 
 impl Tombstones {
+    pub(super) fn deadline(&self) -> Option<u64> {
+        self.next_expiry
+    }
+
     fn insert(&mut self, key: u64, new: Tombstone) {
         self.next_expiry
             .get_or_insert_with(|| new.expires.next_multiple_of(HOUR));
@@ -93,33 +93,21 @@ impl Tombstones {
     }
 }
 
-impl Module for DestroyedRooms {
-    const SINCE: Level = Level::DESTROYED_ROOMS;
-
-    type State = Tombstones;
-    type User = ();
-    type Session = ();
-    type Command = NoCommand;
-
-    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        let now = cx.now();
-        if matches!(event, Event::Tick) && cx.state(THIS).next_expiry.is_some_and(|it| it <= now) {
-            cx.change_state(THIS, |it| it.expire(now));
-        }
-    }
-
-    fn deadline(tombstones: &Tombstones) -> Option<u64> {
-        tombstones.next_expiry
+/// Removes the expired tombstones, if that is due.
+pub(super) fn expire(cx: &mut Effects<'_>) {
+    let (now, due) = (cx.now(), cx.state(THIS).tombstones.next_expiry);
+    if due.is_some_and(|it| it <= now) {
+        cx.change_state(THIS, |it| it.tombstones.expire(now));
     }
 }
 
 pub(super) fn tombstone<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Tombstone> {
-    let rooms = &router.state(THIS).rooms;
+    let rooms = &router.state(THIS).tombstones.rooms;
     (!rooms.is_empty()).then(|| rooms.get(&checksum(room.as_str())))?
 }
 
 pub(super) fn add(cx: &mut Effects<'_>, room: BareJid<'_>, venue: Option<Jid>) {
-    if cx.level() < DestroyedRooms::SINCE {
+    if cx.level() < Level::DESTROYED_ROOMS {
         return;
     }
     let new = Tombstone {
@@ -127,13 +115,15 @@ pub(super) fn add(cx: &mut Effects<'_>, room: BareJid<'_>, venue: Option<Jid>) {
         party: checksum(cx.payer().name()),
         venue: venue.filter(|it| it.as_str().len() <= VENUE_BYTES),
     };
-    cx.change_state(THIS, |it| it.insert(checksum(room.as_str()), new));
+    cx.change_state(THIS, |it| {
+        it.tombstones.insert(checksum(room.as_str()), new)
+    });
 }
 
 pub(super) fn remove(cx: &mut Effects<'_>, room: BareJid<'_>) {
     if tombstone(cx, room).is_some() {
         let key = checksum(room.as_str());
-        cx.change_state(THIS, |it| it.rooms.to_mut().remove(&key));
+        cx.change_state(THIS, |it| it.tombstones.rooms.to_mut().remove(&key));
     }
 }
 

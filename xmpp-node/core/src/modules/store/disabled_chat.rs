@@ -2,13 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, ModuleCommand, Router};
-
-#[derive(Clone, Copy)]
-pub(crate) struct DisabledChat(());
-
-const THIS: DisabledChat = DisabledChat(());
+use super::THIS;
+use crate::module::Stored;
+use crate::router::{Effects, Router};
 
 /// Which services are on. As a command, it replaces the remembered selection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,30 +17,14 @@ pub struct Selection {
     pub password_change: bool,
 }
 
-impl From<Selection> for crate::router::Command<'static> {
-    fn from(selection: Selection) -> Self {
-        ModuleCommand::wrap::<DisabledChat>(&selection)
-    }
-}
-
 /// The remembered selection, if there is one.
 #[must_use]
 pub fn selection(router: &Router) -> Option<Selection> {
-    Some(*router.state(THIS)).filter(|it| *it != Selection::default())
+    Some(*router.state(THIS).disabled_chat).filter(|it| *it != Selection::default())
 }
 
-impl Module for DisabledChat {
-    const SINCE: Level = Level::CHAT_SELECTION;
-
-    type State = Selection;
-    type User = ();
-    type Session = ();
-    type Command = Selection;
-
-    fn command(cx: &mut Effects<'_>, selection: Selection) -> Result<(), ConfigureError> {
-        cx.change_state(THIS, |it| *it = selection);
-        Ok(())
-    }
+pub(crate) fn remember(cx: &mut Effects<'_>, selection: Selection) {
+    cx.change_state(THIS, |it| *it.disabled_chat = selection);
 }
 
 impl Stored for Selection {

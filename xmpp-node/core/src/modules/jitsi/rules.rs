@@ -1,16 +1,10 @@
-//! The settings and token claims by which applications that embed Jitsi Meet control lobby and display names. `jitsi` enforces them.
-//!
-//! It is a separate module because the stored forms of Jitsi's settings and of [`TokenClaims`](crate::router::TokenClaims) are frozen.
+//! The settings and token claims by which applications that embed Jitsi Meet control lobby and display names.
 
 use serde::{Deserialize, Serialize};
 
-use crate::module::{Event, Module, Stored};
-use crate::router::{ConferenceClaims, ConfigureError, Digest, Effects, Level, Router, SessionId};
-
-#[derive(Clone, Copy)]
-pub(crate) struct JitsiRules(());
-
-const THIS: JitsiRules = JitsiRules(());
+use super::THIS;
+use crate::module::Stored;
+use crate::router::{ConferenceClaims, Digest, Effects, Router, SessionId};
 
 /// The rules of conferences that need level 6.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,8 +18,8 @@ pub struct Rules {
     pub token_names: bool,
 }
 
-/// The commands of this module.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// The commands for rules and claims.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Replaces the rules.
     Set(Rules),
@@ -50,49 +44,20 @@ impl Rules {
     pub(super) fn opens_lobbies(self) -> bool {
         self.starts_with_lobby() || self.token_lobby_on_demand
     }
+
+    pub(super) fn digest_configuration(self, digest: &mut Digest) {
+        if self != Self::default() {
+            digest.add(&("jitsi_rules", self));
+        }
+    }
 }
 
-impl Module for JitsiRules {
-    const SINCE: Level = Level::JITSI_RULES;
-
-    type State = Rules;
-    type User = ();
-    type Session = ConferenceClaims;
-    type Command = Command;
-
-    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if let Event::Authorized(session, _) = event {
-            cx.change_session(THIS, session, |it| *it = ConferenceClaims::default());
-        }
-    }
-
-    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-        match command {
-            Command::Set(rules) => cx.change_state(THIS, |it| *it = rules),
-            Command::Claims {
-                session,
-                stream,
-                claims,
-            } => {
-                // A later stream may have shown another token.
-                if cx.session(session).is_some_and(|it| it.stream == stream) {
-                    cx.change_session(THIS, session, |it| *it = claims);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn session_of(command: &Command) -> Option<SessionId> {
-        match command {
-            Command::Set(_) => None,
-            Command::Claims { session, .. } => Some(*session),
-        }
-    }
-
-    fn digest_configuration(rules: &Rules, digest: &mut Digest) {
-        if *rules != Rules::default() {
-            digest.add(&("jitsi_rules", rules));
+impl Command {
+    /// The session that has caused it.
+    pub(crate) fn session(&self) -> Option<SessionId> {
+        match self {
+            Self::Set(_) => None,
+            Self::Claims { session, .. } => Some(*session),
         }
     }
 }
@@ -132,13 +97,33 @@ impl Stored for ConferenceClaims {
 /// The rules in force.
 #[must_use]
 pub fn rules(router: &Router) -> Rules {
-    *router.state(THIS)
+    *router.state(THIS).rules
 }
 
 /// The claims of a session's token. All are false if it has none.
 pub(super) fn claims(router: &Router, session: SessionId) -> ConferenceClaims {
-    let claims = router.session_state(THIS, session);
-    claims.copied().unwrap_or_default()
+    let participant = router.session_state(THIS, session);
+    participant.map(|it| *it.claims).unwrap_or_default()
+}
+
+pub(super) fn set_claims(cx: &mut Effects<'_>, session: SessionId, claims: ConferenceClaims) {
+    cx.change_session(THIS, session, |it| *it.claims = claims);
+}
+
+pub(crate) fn execute(cx: &mut Effects<'_>, command: Command) {
+    match command {
+        Command::Set(rules) => cx.change_state(THIS, |it| *it.rules = rules),
+        Command::Claims {
+            session,
+            stream,
+            claims,
+        } => {
+            // A later stream may have shown another token.
+            if cx.session(session).is_some_and(|it| it.stream == stream) {
+                set_claims(cx, session, claims);
+            }
+        }
+    }
 }
 
 fn bits<const COUNT: usize>(flags: [bool; COUNT]) -> u64 {

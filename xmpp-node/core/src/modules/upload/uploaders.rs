@@ -1,6 +1,4 @@
-//! What one user or bridge has uploaded, for the quotas of `upload`. That module stores it for users, and this one for bridges.
-//!
-//! It is a module of its own, because the stored form of uploads is frozen.
+//! What one user or bridge has uploaded, for their quotas.
 //!
 //! Bounds: one entry for each bridge and day within the retention. The files of a removed bridge stay until they expire, since messages
 //! of users link to them.
@@ -9,20 +7,16 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::store::Collection;
-use crate::module::{Module, NoCommand, Stored};
-use crate::router::{Effects, Level, Router, checksum_numbers};
+use super::THIS;
+use crate::module::Stored;
+use crate::modules::store::Collection;
+use crate::router::{Effects, Router, checksum_numbers};
 
 /// The bytes that an entry for a day counts for.
 pub(super) const DAY_BYTES: u64 = 24;
 
 /// Bytes in the store, and in the bucket.
 pub(super) type Bytes = [u64; 2];
-
-#[derive(Clone, Copy)]
-pub(crate) struct UploadUsage(());
-
-const THIS: UploadUsage = UploadUsage(());
 
 /// What one user or bridge has uploaded. A user's days that have expired stay until its next slot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,22 +75,13 @@ impl Stored for Bridges {
     }
 }
 
-impl Module for UploadUsage {
-    const SINCE: Level = Level::BRIDGE_UPLOADS;
-
-    type State = Bridges;
-    type User = ();
-    type Session = ();
-    type Command = NoCommand;
-}
-
 pub(super) fn bridges(router: &Router) -> &BTreeMap<String, Usage> {
-    &router.state(THIS).0
+    &router.state(THIS).bridges.0
 }
 
 pub(super) fn change_bridges<T>(
     cx: &mut Effects<'_>,
     change: impl FnOnce(&mut BTreeMap<String, Usage>) -> T,
 ) -> T {
-    cx.change_state(THIS, |it| change(&mut it.0))
+    cx.change_state(THIS, |it| change(&mut it.bridges.0))
 }

@@ -1,6 +1,4 @@
-//! The state of MUC's `stored_history`: the archive rows that make up the history of idle rooms, and the newcomers who wait for them.
-//!
-//! It is a module of its own, because the stored form of rooms is frozen.
+//! The state of `stored_history`: the archive rows that make up the history of idle rooms, and the newcomers who wait for them.
 //!
 //! Bounds: a room has at most as many ids as its history has messages. Each newcomer has begun a lookup, and waits for seconds. All of
 //! them together have at most [`HELD_BYTES`] of messages.
@@ -9,19 +7,15 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::store::{Collection, Data, RowId};
+use super::THIS;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Module, NoCommand, Stored};
+use crate::module::Stored;
+use crate::modules::store::{Collection, Data, RowId};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Position, Router, Shared,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Position, Router, Shared,
 };
 
 const HELD_BYTES: usize = 1 << 20;
-
-#[derive(Clone, Copy)]
-pub(crate) struct RoomHistory(());
-
-const THIS: RoomHistory = RoomHistory(());
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Histories {
@@ -69,33 +63,22 @@ impl Stored for Histories {
     }
 }
 
-impl Module for RoomHistory {
-    const SINCE: Level = Level::OFFLOAD;
-
-    type State = Histories;
-    type User = ();
-    type Session = ();
-    type Command = NoCommand;
-}
-
 pub(super) fn index<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Index> {
-    router.state(THIS).indices.get(room.as_str())
+    router.state(THIS).histories.indices.get(room.as_str())
 }
 
 /// Replaces the index of a room. One without rows is removed.
 pub(super) fn set(cx: &mut Effects<'_>, room: &str, index: Index) {
     if !index.rows.is_empty() {
-        cx.change_state(THIS, |it| {
-            it.indices.to_mut().insert(room.to_owned(), index)
-        });
-    } else if cx.state(THIS).indices.contains_key(room) {
-        cx.change_state(THIS, |it| it.indices.to_mut().remove(room));
+        change(cx, |it| it.indices.to_mut().insert(room.to_owned(), index));
+    } else if cx.state(THIS).histories.indices.contains_key(room) {
+        change(cx, |it| it.indices.to_mut().remove(room));
     }
 }
 
 /// Removes rows from the index of a room.
 pub(super) fn retain(cx: &mut Effects<'_>, room: &str, is_kept: impl Fn(&RowId) -> bool) {
-    if let Some(mut index) = cx.state(THIS).indices.get(room).cloned() {
+    if let Some(mut index) = cx.state(THIS).histories.indices.get(room).cloned() {
         index.rows.to_mut().retain(is_kept);
         set(cx, room, index);
     }
@@ -103,7 +86,7 @@ pub(super) fn retain(cx: &mut Effects<'_>, room: &str, is_kept: impl Fn(&RowId) 
 
 /// Removes the rows before a time from all indices.
 pub(super) fn expire(cx: &mut Effects<'_>, time: u64) {
-    let all = cx.state(THIS).indices.iter();
+    let all = cx.state(THIS).histories.indices.iter();
     let old = all.filter(|(_, it)| it.rows.iter().any(|row| row.time < time));
     for room in old.map(|(room, _)| room.clone()).collect::<Vec<_>>() {
         retain(cx, &room, |row| row.time >= time);
@@ -114,7 +97,7 @@ pub(super) fn newcomers<'a>(
     router: &'a Router,
     room: BareJid<'a>,
 ) -> impl Iterator<Item = &'a Newcomer> {
-    let all = &router.state(THIS).newcomers;
+    let all = &router.state(THIS).histories.newcomers;
     let from = (!all.is_empty()).then(|| all.range((room.to_string(), String::new())..));
     let from = from.into_iter().flatten();
     from.map_while(move |((of, _), newcomer)| (of == room.as_str()).then_some(newcomer))
@@ -123,13 +106,13 @@ pub(super) fn newcomers<'a>(
 /// Adds a newcomer. One that waits already only changes what it wants.
 pub(super) fn add_newcomer(cx: &mut Effects<'_>, room: BareJid<'_>, new: Newcomer) {
     let (key, wanted) = (key(room, &new.address), new.wanted);
-    cx.change_state(THIS, |it| {
+    change(cx, |it| {
         it.newcomers.to_mut().entry(key).or_insert(new).wanted = wanted;
     });
 }
 
 pub(super) fn is_newcomer(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
-    let all = &router.state(THIS).newcomers;
+    let all = &router.state(THIS).histories.newcomers;
     !all.is_empty() && all.contains_key(&key(room, address))
 }
 
@@ -138,7 +121,7 @@ pub(super) fn take_newcomer(
     room: BareJid<'_>,
     address: &Jid,
 ) -> Option<Newcomer> {
-    cx.change_state(THIS, |it| {
+    change(cx, |it| {
         let newcomer = it.newcomers.to_mut().remove(&key(room, address))?;
         it.held_bytes -= newcomer.held.iter().map(|it| it.2.0.len()).sum::<usize>();
         Some(newcomer)
@@ -152,7 +135,7 @@ pub(super) fn hold(
     address: &Jid,
     message: (Position, u32, Data),
 ) -> bool {
-    cx.change_state(THIS, |it| {
+    change(cx, |it| {
         let bytes = it.held_bytes + message.2.0.len();
         let newcomer = it.newcomers.to_mut().get_mut(&key(room, address));
         let Some(newcomer) = newcomer.filter(|_| bytes <= HELD_BYTES) else {
@@ -162,6 +145,10 @@ pub(super) fn hold(
         it.held_bytes = bytes;
         true
     })
+}
+
+fn change<T>(cx: &mut Effects<'_>, change: impl FnOnce(&mut Histories) -> T) -> T {
+    cx.change_state(THIS, |rooms| change(&mut rooms.histories))
 }
 
 fn key(room: BareJid<'_>, address: &Jid) -> (String, String) {

@@ -5,15 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::accounts;
-use crate::jid::{BareJid, Jid};
-use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Router, checksum};
-
-#[derive(Clone, Copy)]
-pub(crate) struct LocalAccounts(());
-
-const THIS: LocalAccounts = LocalAccounts(());
+use super::{THIS, account, registered};
+use crate::jid::Jid;
+use crate::module::Stored;
+use crate::router::{ConfigureError, Effects, Router, checksum};
 
 /// Who may take over an account that is not linked to a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,14 +18,14 @@ pub enum Mark {
     Unmarked,
     /// Nobody without an administrator's confirmation.
     Local,
-    /// The person with this [subject](accounts::Account::subject), who had the name but was not allowed to log in.
+    /// The person with this [subject](super::Account::subject), who had the name but was not allowed to log in.
     Reserved(Box<str>),
     /// A person whose entry was last modified before this time, in seconds since 1970. Such a person already had the name, and was not
     /// found because of wrong settings or an incomplete replica.
     Before(u64),
 }
 
-/// The commands of this module.
+/// The commands for marks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Marks the user with this bare JID. An earlier mark stays.
@@ -40,7 +35,7 @@ pub enum Command {
 /// The mark of the user with this bare JID, if the user exists.
 #[must_use]
 pub fn mark<'a>(router: &'a Router, user: &str) -> Option<&'a Mark> {
-    router.user_state(THIS, BareJid::of(user)?)
+    account(router, user).map(|it| &*it.mark)
 }
 
 impl Stored for Mark {
@@ -59,24 +54,15 @@ impl Stored for Mark {
     }
 }
 
-impl Module for LocalAccounts {
-    const SINCE: Level = Level::LOCAL_ACCOUNTS;
-
-    type State = ();
-    type User = Mark;
-    type Session = ();
-    type Command = Command;
-
-    fn command(
-        cx: &mut Effects<'_>,
-        Command::Mark(user, mark): Command,
-    ) -> Result<(), ConfigureError> {
-        let user = accounts::registered(cx, &user)?;
-        cx.change_user(THIS, user, |it| {
-            if *it == Mark::Unmarked {
-                *it = mark;
-            }
-        });
-        Ok(())
-    }
+pub(crate) fn execute(
+    cx: &mut Effects<'_>,
+    Command::Mark(user, mark): Command,
+) -> Result<(), ConfigureError> {
+    let user = registered(cx, &user)?;
+    cx.change_user(THIS, user, |it| {
+        if *it.mark == Mark::Unmarked {
+            *it.mark = mark;
+        }
+    });
+    Ok(())
 }
