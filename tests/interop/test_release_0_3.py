@@ -6,6 +6,8 @@ from harness import wait_until
 from release_0_3 import ChatCluster
 from upgrades import assert_backup_is_restored_whole, assert_upgrades_and_goes_back, assert_whole, released_directory
 
+from chat.files import ask  # isort: skip
+
 pytestmark = [pytest.mark.harms, pytest.mark.parametrize("backend", ["sqlite", "postgresql"])]
 
 
@@ -28,6 +30,20 @@ def test_a_released_directory_is_whole_after_its_data_has_moved_to_the_store(bac
         wait_until(lambda: host.printed("cluster level raise --yes"), "the level rises")
         wait_until(lambda: room_bytes() < before, "the history has left memory")
         assert_whole(cluster, backend)
+
+
+def test_an_unset_file_limit_follows_the_level(backend: str) -> None:
+    with released_directory(ChatCluster, backend) as cluster:
+        host = cluster.nodes[0]
+        cluster.wait_for_store(host)
+        client = cluster.site(host).people(1)[0]
+
+        def is_granted() -> bool:
+            return ask(client, 50 << 20).get("type") == "result"
+
+        assert not is_granted()
+        wait_until(lambda: host.printed("cluster level raise --yes"), "the level rises")
+        wait_until(is_granted, "a file may have the default size of a new cluster")
 
 
 def test_a_released_backup_is_restored_whole(backend: str) -> None:

@@ -11,6 +11,7 @@
 pub(crate) mod bucket;
 mod headers;
 mod leader;
+pub(crate) mod limits;
 mod receive;
 mod send;
 mod turns;

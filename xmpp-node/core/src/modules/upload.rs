@@ -55,6 +55,27 @@ pub struct Settings {
     pub sealed: Vec<u8>,
 }
 
+/// The limits among the [`Settings`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see `Settings`")]
+pub struct Limits {
+    pub file_bytes: u64,
+    pub daily_bytes: u64,
+    pub total_bytes: u64,
+}
+
+impl Settings {
+    /// Its limits, as they are stored.
+    #[must_use]
+    pub const fn limits(&self) -> Limits {
+        Limits {
+            file_bytes: self.file_bytes,
+            daily_bytes: self.daily_bytes,
+            total_bytes: self.total_bytes,
+        }
+    }
+}
+
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -70,6 +91,9 @@ pub enum Command {
     Sign(FileId, String),
     /// The bucket no longer has these objects.
     Deleted(Deletion),
+    /// Replaces the limits, if [`Settings::sealed`] still has this value. Only nodes can tell from
+    /// it which limits are defaults. It needs [`Level::UPLOAD_DEFAULTS`].
+    UpdateLimits(Vec<u8>, Limits),
 }
 
 /// The state of the whole cluster.
@@ -281,6 +305,7 @@ impl Module for Upload {
                 it.deletions.remove(&deletion);
                 it.forget_unused_bucket();
             }),
+            Command::UpdateLimits(sealed, limits) => update_limits(cx, &sealed, limits)?,
         }
         Ok(())
     }
@@ -323,4 +348,19 @@ impl Module for Upload {
             info.items.extend(service::listed(router, domain));
         }
     }
+}
+
+fn update_limits(cx: &mut Effects<'_>, sealed: &[u8], new: Limits) -> Result<(), ConfigureError> {
+    if cx.level() < Level::UPLOAD_DEFAULTS {
+        return Err(ConfigureError::LevelTooLow);
+    }
+
+    cx.change_state(THIS, |it| {
+        let settings = it.settings.as_mut().filter(|it| it.sealed == sealed);
+        let settings = settings.ok_or(ConfigureError::Changed)?;
+        settings.file_bytes = new.file_bytes;
+        settings.daily_bytes = new.daily_bytes;
+        settings.total_bytes = new.total_bytes;
+        Ok(())
+    })
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_core::modules::upload::{Command, DEFAULT_QUOTA, Keys, Settings, uploads};
+use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use zeroize::Zeroizing;
@@ -11,6 +11,7 @@ use zeroize::Zeroizing;
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::ports::upload::bucket::{Bucket, SEALED_FOR};
+use crate::ports::upload::limits::limits_of;
 use crate::replication::consensus::ConsensusError;
 use crate::security::sealing;
 
@@ -27,9 +28,7 @@ impl Node {
             let router = self.streams.applied.router();
             (
                 self.last_upload_settings(&router),
-                uploads(&router)
-                    .settings()
-                    .map(|it| (it.file_bytes, it.total_bytes)),
+                uploads(&router).settings().map(Settings::limits),
                 router.level(),
             )
         };
@@ -54,14 +53,9 @@ impl Node {
                 probe(bucket).await?;
             }
         }
-        let total_bytes = match new.total_limit() {
-            Some(_) if new.total_bytes.is_none() && level >= Level::UPLOAD_SIZED_QUOTA => {
-                DEFAULT_QUOTA
-            }
-            limit => limit.unwrap_or(u64::MAX),
-        };
+        let limits = limits_of(&new, level);
         // The same settings had lower defaults in earlier releases.
-        if old_limits == Some((new.file_limit(), total_bytes)) && old.as_ref() == Some(&new) {
+        if old_limits == Some(limits) && old.as_ref() == Some(&new) {
             return Ok(None);
         }
         let key = self
@@ -72,9 +66,9 @@ impl Node {
         let text = Zeroizing::new(serde_json::to_vec(&new).map_err(internal)?);
         let settings = Settings {
             url: new.url.trim_end_matches('/').to_owned(),
-            file_bytes: new.file_limit(),
-            daily_bytes: new.daily_limit(),
-            total_bytes,
+            file_bytes: limits.file_bytes,
+            daily_bytes: limits.daily_bytes,
+            total_bytes: limits.total_bytes,
             days: new.days,
             has_bucket: new.bucket.is_some(),
             sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,

@@ -27,7 +27,11 @@ const DELETIONS: usize = 4;
 impl Files {
     /// Does the leader's work whenever this node leads, and keeps the metrics up to date. It rests while the log does not grow.
     pub(crate) async fn run(self: Arc<Self>) {
-        tokio::join!(self.sign_slots(), self.delete_objects());
+        tokio::join!(
+            self.sign_slots(),
+            self.delete_objects(),
+            self.follow_defaults()
+        );
     }
 
     async fn sign_slots(&self) {

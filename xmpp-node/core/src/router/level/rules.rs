@@ -261,4 +261,6 @@ impl Level {
 impl Level {
     /// Six sections of release 0.4 are stored as parts of the modules that use them.
     pub const MERGED_SECTIONS: Self = V0_5;
+    /// Upload limits that an administrator has not set follow the present defaults.
+    pub const UPLOAD_DEFAULTS: Self = V0_5;
 }

@@ -304,3 +304,28 @@ fn urls_tell_nothing_and_any_name_becomes_one_segment() {
             && !Keys(5).allows_put(files.file_in(&second), key)
     );
 }
+
+#[test]
+fn limits_are_updated_only_from_level_7_and_for_the_same_settings() {
+    let mut files = Files::new(settings());
+    let new = upload::Limits {
+        file_bytes: 100 * PART,
+        daily_bytes: 1000 * PART,
+        total_bytes: upload::DEFAULT_QUOTA,
+    };
+    for (level, sealed, expected) in [
+        (6, "sealed", Err(ConfigureError::LevelTooLow)),
+        (7, "former", Err(ConfigureError::Changed)),
+        (7, "sealed", Ok(())),
+    ] {
+        files.place.harness.twins = None;
+        files.place.harness.router.level = Level(level);
+        let update = upload::Command::UpdateLimits(sealed.into(), new);
+        assert_eq!(files.run(update), expected);
+
+        let limits = files.state().settings().map(Settings::limits);
+        assert_eq!(limits == Some(new), expected.is_ok());
+        let answer = files.ask("ann", "a.png", 50 * PART);
+        assert_eq!(answer.contains("<slot"), expected.is_ok(), "{answer}");
+    }
+}
