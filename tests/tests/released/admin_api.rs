@@ -37,12 +37,48 @@ const FIXED: [&str; 17] = [
     "InvitationKind",
 ];
 
+/// A request of this name.
+fn request(api: &Api, name: &str) -> Result<Request> {
+    let fields = api.samples(&api.requests[name], Growth::None).remove(0);
+    Ok(parse(name, fields.to_string().as_bytes())?)
+}
+
 /// What a caller without the version header receives.
 fn sent_to_0_4(kind: Answer<'_>, answer: &Value) -> Result<Value> {
     match for_release_0_4(kind, answer.to_string().as_bytes()) {
         Some(trimmed) => Ok(serde_json::from_slice(&trimmed)?),
         None => Ok(answer.clone()),
     }
+}
+
+#[test]
+fn clients_ignore_unknown_fields_in_every_response() -> Result<()> {
+    let api = Api::current()?;
+    for (name, schema) in &api.responses {
+        let request = request(&api, name)?;
+        let read = |answer| request.read_response(answer).context(name.clone());
+
+        let known = api.samples(schema, Growth::None);
+        for (known, grown) in known.into_iter().zip(api.samples(schema, Growth::Fields)) {
+            ensure!(read(grown)? == read(known)?, "{name}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn an_unknown_variant_makes_no_response_unreadable() -> Result<()> {
+    let api = Api::current()?;
+    for (name, schema) in &api.responses {
+        let request = request(&api, name)?;
+        for growing in api.enums(schema).filter(|it| !FIXED.contains(it)) {
+            for answer in api.samples(schema, Growth::Variant(growing)) {
+                let read = request.read_response(answer);
+                read.with_context(|| format!("{name}: give {growing} a variant `Other`"))?;
+            }
+        }
+    }
+    Ok(())
 }
 
 #[test]
