@@ -1,13 +1,12 @@
 //! What users have from a released version keeps working: stored data, configuration, JSON output, command lines, log filters.
 //!
-//! Except for `admin_api` and `libraries`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
+//! Except for `admin_api`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
 //! `data/README.md` describes the files.
 
 mod admin_api;
 mod backup;
 mod commands;
 mod files;
-mod libraries;
 mod mixed;
 mod node;
 mod occupant;

@@ -20,9 +20,9 @@
 //! ```
 //!
 //! # Compatibility
-//! You may match the public enums without a wildcard: they get no further variants, and their variants no further
-//! fields. A new cause is reported through a variant that exists, and a new enum is `#[non_exhaustive]` from its first
-//! release. `tests/it/enums.rs` stops compiling if a change breaks this rule.
+//! You may build the public structs with literals, and match the public enums without a wildcard:
+//! they get no further fields or variants. A new cause is reported through a variant that exists, a
+//! new option through a new method, and a new type is `#[non_exhaustive]` from its first release.
 
 pub mod config;
 
