@@ -36,6 +36,8 @@ pub struct Inputs {
     pub replicas: i32,
     /// The template of claims, which is immutable in an existing StatefulSet. `None` means that of the spec.
     pub claims: Option<ClaimTemplate>,
+    /// The memory limit that existing members keep. `None` means that of the spec.
+    pub memory_limit: Option<&'static str>,
     /// The CA that bridges have to trust, in PEM, if it is known.
     pub trust: Option<String>,
     /// The CAs by which members check certificates of bridges and clients.

@@ -94,12 +94,12 @@ pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
     in_memory(wanted).any(|(key, value)| value_of(key, held).is_some_and(|it| it < value))
 }
 
-/// *Pure.* Why the values do not fit into a member's memory, if they do not. A snapshot needs as much again as the state.
+/// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A snapshot needs as much again as the state.
 #[must_use]
-pub fn memory_fault(spec: &XmppClusterSpec, wanted: &Values) -> Option<String> {
+pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
-    let (needed, limit) = (sum.saturating_mul(2), spec.memory_limit());
-    (needed > bytes(&limit)).then(|| {
+    let needed = sum.saturating_mul(2);
+    (needed > bytes(limit)).then(|| {
         format!(
             "spec.limits.budgets and spec.config.limits.state_bytes add up to {}Mi, so a member needs {}Mi, \
              but spec.resources.limits.memory is {limit}: raise the memory limit, or lower the budgets",

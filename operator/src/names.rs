@@ -65,6 +65,8 @@ pub const CLUSTER_ID: &str = "xmppcluster.dev/cluster-id";
 pub const OPERATOR: &str = "xmppcluster.dev/operator";
 /// Annotation of a StatefulSet: changes once a minute while pods cannot be created, which makes Kubernetes try again.
 pub const RETRIED: &str = "xmppcluster.dev/retried";
+/// Annotation of a StatefulSet: `true` if the members keep the default memory limit of release 0.3.0, otherwise `false`.
+pub const KEEPS_MEMORY_LIMIT: &str = "xmppcluster.dev/keeps-memory-limit";
 /// Annotation by which Argo CD leaves an object alone. It takes every object with the label `app.kubernetes.io/instance` and without an
 /// owner for one of its own, and deletes those that Git does not have.
 pub const NOT_PRUNED: (&str, &str) = (

@@ -64,6 +64,7 @@ mod fingerprint;
 mod integrations;
 mod limits;
 mod memory;
+mod memory_limit;
 mod notes;
 mod proxy;
 mod report;
@@ -293,7 +294,9 @@ impl Reconciler {
         done.refused = done.refused.take().or_else(|| done.applied.refused.take());
         if built.complete {
             let renewed = self.renew_claims(ctx, built.update.is_some()).await;
-            done.applied.changed |= done.note(renewed)? == Some(true);
+            if done.note(renewed)? == Some(true) {
+                (done.applied.changed, done.applied.affects_pods) = (true, true);
+            }
             done.update = Some(built.update);
             done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }
@@ -327,7 +330,12 @@ impl Reconciler {
         done.proxy = self.reconcile_proxy(ctx).await?;
         done.refused = done.refused.take().or(built.refused);
         if done.applied.changed {
-            return Ok(plan.after_changes());
+            // A new operator brings objects up to date that nobody has asked for. That must not end `Ready`.
+            let is_upkeep = ctx.spec_was_seen() && !done.applied.affects_pods;
+            return Ok(match plan.step {
+                Step::Rest if is_upkeep => plan,
+                _ => plan.after_changes(),
+            });
         }
         // Of two operators, one has to stand back.
         if stands_back(cluster, &done.applied.conflicts) {
@@ -341,6 +349,12 @@ impl Reconciler {
 }
 
 impl ReconcileContext<'_> {
+    /// Whether an operator has already reconciled the present spec.
+    fn spec_was_seen(&self) -> bool {
+        let status = self.resource.status.as_ref();
+        status.and_then(|it| it.observed_generation) == Some(self.cluster.generation)
+    }
+
     /// The leader's status, once the cluster has been started: only then does it accept bridges and users.
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));

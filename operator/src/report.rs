@@ -33,12 +33,25 @@ pub(crate) const SERVED: [&str; 7] = [
 ];
 
 /// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and something around it fails.
-pub(crate) const TOLERATED: [&str; 4] = [
+const TOLERATED: [&str; 4] = [
     "DirectoryUnavailable",
     "KeysUnavailable",
     "MemoryLimitLow",
     "NodesWithoutProxy",
 ];
+
+/// The reasons of `JitsiReady` that concern Jitsi's chart.
+const OF_CHART: [&str; 4] = [
+    "ChartIncomplete",
+    "ChartNotApplied",
+    "DiffersFromChart",
+    "UnsupportedInChart",
+];
+
+/// Whether one of these conditions leaves `Ready` true if it is false for this reason. See [`Findings::jitsi_predates_chart`].
+pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
+    TOLERATED.contains(&reason) || (jitsi_predates_chart && OF_CHART.contains(&reason))
+}
 
 /// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
 #[derive(Clone, Debug)]
@@ -73,6 +86,8 @@ pub struct Findings<'a> {
     pub rotating: BTreeMap<String, Timestamp>,
     /// What there is to say about backups.
     pub backup_findings: BackupFindings,
+    /// Jitsi runs as the spec says, and as it was set up by release 0.3.0, which ignored the settings of its chart.
+    pub jitsi_predates_chart: bool,
     /// The addresses at which bridges outside the Kubernetes network reach the members.
     pub outside: Vec<ExternalAddress>,
     /// The time of the reconciliation, for conditions that change.
@@ -93,7 +108,7 @@ impl Findings<'_> {
         self.backup_findings.told.iter().find(|told| {
             SERVED.contains(&told.kind)
                 && told.holds == Some(false)
-                && !TOLERATED.contains(&told.reason.as_str())
+                && !is_tolerated(&told.reason, self.jitsi_predates_chart)
         })
     }
 

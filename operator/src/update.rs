@@ -224,6 +224,17 @@ impl Running<'_> {
     }
 }
 
+/// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that was found.
+#[must_use]
+pub fn has_same_pods(built: &Value, found: &Object) -> bool {
+    let pods = |set: &Value| {
+        let template = &set["metadata"]["annotations"][BUILT];
+        json!([template, set["spec"]["replicas"]])
+    };
+    pods(built) == pods(&found.0)
+        && covers(&built["spec"]["template"], &found.0["spec"]["template"])
+}
+
 /// Why an update to another image can hardly be meant.
 fn doubt(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Release::of_image(old)?, Release::of_image(new)?);
@@ -249,11 +260,16 @@ fn mark(set: &mut Value, asked: &str) -> String {
 /// The image of the node, whichever container comes first.
 #[must_use]
 pub fn image(template: &Value) -> &str {
+    container(template)["image"].as_str().unwrap_or_default()
+}
+
+/// The container of the node, or `null`.
+#[must_use]
+pub fn container(template: &Value) -> &Value {
     let containers = template["spec"]["containers"].as_array();
     let mut containers = containers.into_iter().flatten();
     let node = containers.find(|one| one["name"] == CONTAINER);
-    node.and_then(|node| node["image"].as_str())
-        .unwrap_or_default()
+    node.unwrap_or(&Value::Null)
 }
 
 /// The spec without the fields that never change a pod or its configuration file. A field that is not listed here counts as one that

@@ -97,7 +97,7 @@ pub(super) fn stateful_set(
             // Anybody may scale or delete a StatefulSet. Volumes belong to the XmppCluster, and only the plan knows which may go.
             "persistentVolumeClaimRetentionPolicy": { "whenDeleted": "Retain", "whenScaled": "Retain" },
             "selector": { "matchLabels": names.selector() },
-            "template": template(cluster, configuration)?,
+            "template": template(cluster, inputs, configuration)?,
             "volumeClaimTemplates": [claim(cluster, inputs)],
         },
     }))
@@ -122,7 +122,11 @@ fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
 }
 
 /// The template of the pods, with the owner's additions.
-pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result<Value> {
+pub(super) fn template(
+    cluster: &Cluster,
+    inputs: &Inputs,
+    configuration: &str,
+) -> anyhow::Result<Value> {
     let names = &cluster.names;
     let mut labels = names.labels();
     labels.insert(SERVING.to_owned(), "true".to_owned());
@@ -157,7 +161,7 @@ pub(super) fn template(cluster: &Cluster, configuration: &str) -> anyhow::Result
                     "labelSelector": { "matchLabels": names.selector() },
                 },
             }] } },
-            "containers": [container(cluster)],
+            "containers": [container(cluster, inputs)],
             "volumes": [
                 { "name": "config", "configMap": { "name": names.config() } },
                 {
@@ -203,7 +207,7 @@ fn push(list: &mut Value, item: Value) {
     }
 }
 
-fn container(cluster: &Cluster) -> Value {
+fn container(cluster: &Cluster, inputs: &Inputs) -> Value {
     let names = &cluster.names;
     let probe = |path: &str, period: i32, failures: i32| {
         json!({
@@ -243,7 +247,7 @@ fn container(cluster: &Cluster) -> Value {
         "startupProbe": probe("/livez", 1, 60),
         "livenessProbe": probe("/livez", 5, 6),
         "readinessProbe": probe("/readyz", 1, 2),
-        "resources": resources(cluster),
+        "resources": resources(cluster, inputs),
         "securityContext": container_security(),
         "volumeMounts": [
             { "name": "data", "mountPath": DATA_DIR },
@@ -286,7 +290,7 @@ pub fn container_security() -> Value {
     })
 }
 
-fn resources(cluster: &Cluster) -> Value {
+fn resources(cluster: &Cluster, inputs: &Inputs) -> Value {
     let asked = cluster.spec.resources.clone().unwrap_or_default();
     let (requests, limits) = (
         asked.requests.unwrap_or_default(),
@@ -297,12 +301,13 @@ fn resources(cluster: &Cluster) -> Value {
         let lower = limit.filter(|limit| quantity(limit) < quantity(default));
         asked.unwrap_or_else(|| lower.unwrap_or(default).to_owned())
     };
+    let memory = inputs.memory_limit.map(str::to_owned);
     let mut resources = json!({
         "requests": {
             "cpu": request(requests.cpu, &cluster.spec.default_cpu_request(), limits.cpu.as_deref()),
             "memory": request(requests.memory, &cluster.spec.default_memory_request(), limits.memory.as_deref()),
         },
-        "limits": { "memory": cluster.spec.memory_limit() },
+        "limits": { "memory": memory.unwrap_or_else(|| cluster.spec.memory_limit()) },
     });
     // There is no CPU limit by default: a member that is throttled would miss heartbeats.
     if let Some(cpu) = limits.cpu {

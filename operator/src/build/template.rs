@@ -290,13 +290,14 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
 mod tests {
     use super::*;
     use crate::api::difference;
+    use crate::build::Inputs;
     use crate::build::pods::template;
     use crate::build::tests::cluster;
 
     fn merged(given: Value) -> anyhow::Result<Value> {
         let mut cluster = cluster("small");
         cluster.spec.pod_template = serde_json::from_value(given).expect("as in a manifest");
-        template(&cluster, "hash")
+        template(&cluster, &Inputs::default(), "hash")
     }
 
     #[test]

@@ -188,7 +188,7 @@ fn pods_meet_the_restricted_profile() {
 fn a_platform_that_assigns_users_gets_no_fixed_ones() {
     let mut cluster = cluster("small");
     cluster.settings.assigns_users = true;
-    let template = pods::template(&cluster, "").expect("built");
+    let template = pods::template(&cluster, &Inputs::default(), "").expect("built");
     let context = template["spec"]["securityContext"].as_object();
     let mut fields: Vec<&String> = context.expect("a context").keys().collect();
     fields.sort();
@@ -231,7 +231,7 @@ fn defaults_never_put_a_request_above_its_limit() {
     ] {
         let mut cluster = cluster("small");
         cluster.spec.resources = serde_json::from_value(asked).expect("as in a manifest");
-        let template = pods::template(&cluster, "").expect("written");
+        let template = pods::template(&cluster, &Inputs::default(), "").expect("written");
         let found = &template["spec"]["containers"][0]["resources"];
         assert_eq!(found["requests"]["memory"], request);
         assert_eq!(found["limits"]["memory"], limit);

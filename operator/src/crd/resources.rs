@@ -28,6 +28,16 @@ impl XmppClusterSpec {
         limit.unwrap_or_else(|| at_least(&at_least(DEFAULT_LIMIT, needed), request))
     }
 
+    /// The memory limit that releases before 0.4.0 gave a member, if nothing in the spec asks for another one.
+    #[must_use]
+    pub fn former_memory_limit(&self) -> Option<&'static str> {
+        let resources = self.resources.clone().unwrap_or_default();
+        let limit = resources.limits.and_then(|it| it.memory);
+        let request = resources.requests.and_then(|it| it.memory);
+        let is_default = limit.is_none() && self.expected_users.is_none();
+        (is_default && at_least(DEFAULT_LIMIT, request) == DEFAULT_LIMIT).then_some(DEFAULT_LIMIT)
+    }
+
     /// The default memory request of a member.
     #[must_use]
     pub fn default_memory_request(&self) -> String {

@@ -12,12 +12,15 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{Object, is_applied};
 use crate::cluster::Cluster;
 use crate::model::Conflict;
+use crate::update;
 
 /// The objects after this step.
 #[derive(Default)]
 pub(super) struct Applied {
     /// An object was changed on which the plan stands.
     pub(super) changed: bool,
+    /// Kubernetes' controllers will create, remove or outdate pods because of such a change.
+    pub(super) affects_pods: bool,
     /// Why the API server refuses an object: a reason in one word, and a message.
     pub(super) refused: Option<(String, String)>,
     /// Objects that other programs keep changing.
@@ -58,7 +61,12 @@ impl Reconciler {
                 continue;
             }
             match self.access.apply(object, found).await {
-                Ok(changed) => applied.changed |= changed,
+                Ok(changed) => {
+                    applied.changed |= changed;
+                    applied.affects_pods |= changed
+                        && kind == "StatefulSet"
+                        && !found.is_some_and(|found| update::has_same_pods(object, found));
+                }
                 Err(error) if error.is_refusal() => {
                     incomplete |= matches!(kind, "ConfigMap" | "Secret");
                     let refused = (error.reason().to_owned(), error.to_string());

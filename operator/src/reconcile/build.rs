@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::crd::{TokensSpec, UpdatePolicy};
 use crate::keyring;
 use crate::model::{Plan, Record, Step};
-use crate::names::{CONTAINER, OPERATOR, RETRIED};
+use crate::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
 use crate::release::Release;
 use crate::update::{self, Running, Update, Waits, window};
 
@@ -146,12 +146,10 @@ fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
 /// The members on which an update has an effect.
 fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
     let (cluster, observed) = (ctx.cluster, &ctx.observed);
-    let seen = ctx.resource.status.as_ref();
-    let seen = seen.and_then(|status| status.observed_generation);
     Running {
         set,
         config: observed.object("ConfigMap", &cluster.names.config()),
-        spec_was_seen: seen == Some(cluster.generation),
+        spec_was_seen: ctx.spec_was_seen(),
         level: level(ctx),
     }
 }
@@ -226,6 +224,7 @@ fn build(
     let inputs = Inputs {
         replicas: plan.replicas,
         claims: observed.claim_template(cluster),
+        memory_limit: ctx.kept_memory_limit(),
         trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
@@ -240,6 +239,7 @@ fn build(
     if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
         let annotations = &mut set["metadata"]["annotations"];
         annotations[OPERATOR] = cluster.settings.operator.as_str().into();
+        annotations[KEEPS_MEMORY_LIMIT] = inputs.memory_limit.is_some().to_string().into();
         if ctx.view.creation_trouble.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at once if the StatefulSet changes.
             annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();

@@ -64,6 +64,7 @@ pub(super) fn conclude<'a>(
         update: done.update,
         rotating: done.bridges.rotating,
         backup_findings,
+        jitsi_predates_chart: done.domains.jitsi_predates_chart,
         outside: ctx.observed.outside(cluster),
         now,
     }

@@ -18,7 +18,7 @@ use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::backup::Told;
 use crate::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
-use crate::report::TOLERATED;
+use crate::report::is_tolerated;
 
 /// The level of a cluster from which it has all this.
 pub(super) const LEVEL: u16 = 5;
@@ -34,6 +34,8 @@ pub(super) struct DomainsResult {
     pub(super) changed: bool,
     /// The erasures that wait for the level.
     pub(super) held_back: Vec<ErasureTarget>,
+    /// See [`Findings::jitsi_predates_chart`](crate::report::Findings::jitsi_predates_chart).
+    pub(super) jitsi_predates_chart: bool,
 }
 
 /// The progress of one reconciliation.
@@ -56,7 +58,7 @@ impl Reconciler {
     ) -> Result<DomainsResult> {
         let cluster = ctx.cluster;
         let mut wanted = domains::wanted(&cluster.spec, &ctx.observed.secrets, ctx.now);
-        self.vet_jitsi(ctx, &mut wanted).await?;
+        let jitsi_predates_chart = self.vet_jitsi(ctx, &mut wanted).await?;
         let able_leader = ctx.started_leader().filter(|it| level(it) >= LEVEL);
         if let Some(leader) = able_leader {
             self.try_directories(ctx, leader, &mut wanted).await?;
@@ -88,7 +90,7 @@ impl Reconciler {
         }
         // `Ready` goes by the first fault.
         let faults = &mut progress.faults;
-        faults.sort_by_key(|(_, (reason, _))| TOLERATED.contains(reason));
+        faults.sort_by_key(|(_, (reason, _))| is_tolerated(reason, jitsi_predates_chart));
         let mut told = conditions(&wanted, &progress.faults, ctx.started_leader().is_some());
         if cluster.spec.jitsi.is_some() {
             let jitsi = ctx.view.leader().and_then(|it| it.jitsi.as_ref());
@@ -102,6 +104,7 @@ impl Reconciler {
             told,
             changed: !progress.changes.is_empty(),
             held_back: progress.held_back,
+            jitsi_predates_chart,
         })
     }
 

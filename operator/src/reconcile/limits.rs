@@ -64,7 +64,7 @@ impl Reconciler {
         };
         Ok(match done {
             Err(fault) => result(Some(false), fault, false),
-            Ok(changed) => match limits::memory_fault(spec, &wanted) {
+            Ok(changed) => match limits::memory_fault(&ctx.memory_limit(), &wanted) {
                 Some(message) => result(Some(false), ("MemoryLimitLow", message), changed),
                 None => {
                     let advice = ctx.volume_advice().unwrap_or_default();
@@ -91,7 +91,7 @@ impl Reconciler {
             return Ok(Ok(false));
         }
         let held = ctx.request(&leader.name, call::ShowLimits {}).await?;
-        if let Some(why) = limits::memory_fault(&ctx.cluster.spec, wanted)
+        if let Some(why) = limits::memory_fault(&ctx.memory_limit(), wanted)
             && limits::takes_more_memory(wanted, &held)
         {
             let message = format!("{why}; until this is fixed, the limits are not updated");

@@ -25,6 +25,8 @@ mod settings;
 #[cfg(target_os = "linux")]
 mod size;
 mod trust;
+#[cfg(target_os = "linux")]
+mod upgrade;
 mod volumes;
 #[cfg(target_os = "linux")]
 mod web;
@@ -103,7 +105,8 @@ impl World {
             operator: "xmpp-operator/xmpp-operator".to_owned(),
         };
         let cluster = Cluster::new(&self.resource, &settings);
-        self.reconciler.run(&self.resource, &cluster).await
+        // The future is so large that a test with many reconciliations would overflow its stack.
+        Box::pin(self.reconciler.run(&self.resource, &cluster)).await
     }
 
     /// Status, reason and message of a condition.

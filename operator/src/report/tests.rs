@@ -93,6 +93,7 @@ impl World {
             update: self.update.clone(),
             rotating: BTreeMap::new(),
             backup_findings: BackupFindings::default(),
+            jitsi_predates_chart: false,
             outside: Vec::new(),
             now: now(),
         })

@@ -5,12 +5,17 @@
 //! - Release 0.3.0 wrote no note, and ignored most of the chart. An upgrade of the operator must neither admit nor exclude anybody, so
 //!   settings that only the chart has wait for an annotation.
 //! - When an object of the chart is deleted, its rules must not vanish with it.
+//!
+//! An installation of release 0.3.0 runs as its spec says even if the chart is not applied. So a second note keeps the faults of the
+//! chart out of `Ready`, until they are fixed or the owner changes `spec.jitsi`.
 
 use std::collections::BTreeSet;
 
+use serde_json::json;
 use xmpp_node_api::admin::{Jitsi, Request};
 
 use super::{level, record};
+use crate::api::hash;
 use crate::crd::JitsiSpec;
 use crate::domains::{self, Fault, Kind, Origin, Wanted, field_of};
 use crate::jitsi_chart::shown;
@@ -19,41 +24,57 @@ use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
 /// Key of the cluster's record: the objects of Jitsi's chart that were found.
 const NOTE: &str = "jitsiChart";
+/// Key of the cluster's record: the hash of `spec.jitsi` when the operator found an installation of release 0.3.0 with a fault.
+const INHERITED: &str = "jitsiInherited";
 
 impl Reconciler {
-    /// *Writes.* Replaces the request for Jitsi by a fault if it must wait, and keeps the note up to date.
+    /// *Writes.* Replaces the request for Jitsi by a fault if it must wait, and keeps the notes up to date. Returns whether the
+    /// installation is one of release 0.3.0 whose spec is unchanged.
     pub(super) async fn vet_jitsi(
         &self,
         ctx: &ReconcileContext<'_>,
         wanted: &mut [Wanted],
-    ) -> Result<()> {
+    ) -> Result<bool> {
         let noted: Option<BTreeSet<String>> = ctx.noted(NOTE);
+        let inherited: Option<String> = ctx.noted(INHERITED);
         let entry = wanted.iter_mut().find(|it| it.thing.kind == Kind::Jitsi);
         let Some((asked, entry)) = ctx.cluster.spec.jitsi.as_ref().zip(entry) else {
-            if noted.is_some() {
-                self.write_note(ctx, NOTE, None::<&()>).await?;
+            for (key, exists) in [(NOTE, noted.is_some()), (INHERITED, inherited.is_some())] {
+                if exists {
+                    self.write_note(ctx, key, None::<&()>).await?;
+                }
             }
-            return Ok(());
+            return Ok(false);
         };
+
         let (found, absent) = chart_objects(ctx, asked);
         let is_set_up = matches!(
             record(ctx).0.get(&entry.thing),
             Some(Origin::Making | Origin::Made | Origin::Found)
         );
+        let is_of_0_3 = is_set_up && noted.is_none();
         let obstacle = match &noted {
             Some(noted) => noted.intersection(&absent).next().map(|it| lost(it)),
-            // What the chart would change is not known yet.
-            None if is_set_up && entry.request.is_none() => return Ok(()),
-            None if is_set_up => unapproved(ctx, asked),
+            None if is_set_up && entry.request.is_some() => unapproved(ctx, asked),
             None => None,
         };
-        if obstacle.is_none() && noted.as_ref() != Some(&found) {
-            self.write_note(ctx, NOTE, Some(&found)).await?;
-        }
+        // Without a request, what the chart would change is not known yet.
+        let is_accepted = obstacle.is_none() && !(is_of_0_3 && entry.request.is_none());
         if let Some(fault) = obstacle.or_else(|| needs_level(ctx, settings(entry)?)) {
             entry.hold_back(fault);
         }
-        Ok(())
+
+        // This note comes first, because the other one erases the sign of release 0.3.0.
+        let spec = hash(&json!(asked));
+        let first = inherited.as_ref().or_else(|| is_of_0_3.then_some(&spec));
+        let first = first.filter(|_| entry.fault.is_some());
+        if first != inherited.as_ref() {
+            self.write_note(ctx, INHERITED, first).await?;
+        }
+        if is_accepted && noted.as_ref() != Some(&found) {
+            self.write_note(ctx, NOTE, Some(&found)).await?;
+        }
+        Ok(first == Some(&spec))
     }
 }
 

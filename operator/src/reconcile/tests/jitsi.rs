@@ -33,7 +33,7 @@ async fn beside_a_release(ip: &str) -> (World, Member) {
 }
 
 /// Installs or upgrades the release, with token login and these further variables.
-fn install(world: &World, more: &Value) {
+pub(super) fn install(world: &World, more: &Value) {
     let common = json!({ "ENABLE_AUTH": "true", "ENABLE_GUESTS": "true", "AUTH_TYPE": "jwt", "JWT_APP_ID": "app" });
     let from = json!([
         { "secretRef": { "name": "tokens" } },
@@ -62,12 +62,17 @@ fn in_force(member: &Member) -> Value {
 }
 
 #[track_caller]
-fn is_held(world: &World, reason: &str, words: &str) {
+fn is_reported(world: &World, reason: &str, words: &str) {
     let (status, found, message) = world.condition("JitsiReady");
     assert!(
         status == "False" && found == reason && message.contains(words),
         "{found}: {message}"
     );
+}
+
+#[track_caller]
+fn is_held(world: &World, reason: &str, words: &str) {
+    is_reported(world, reason, words);
     let (status, found, _) = world.condition("Ready");
     assert_eq!((&*status, &*found), ("False", reason));
 }
@@ -167,10 +172,10 @@ async fn an_upgrade_of_the_operator_changes_nobodys_access_without_approval() {
     forget_note(&world);
     install(&world, &json!({ "XMPP_MUC_MODULES": "own_check" }));
     assert_eq!(sent(&mut world, &asked).await, NOTHING);
-    is_held(&world, "UnsupportedInChart", "own_check");
+    is_reported(&world, "UnsupportedInChart", "own_check");
     install(&world, &json!({ "XMPP_MUC_MODULES": "token_lobby_bypass" }));
     assert_eq!(sent(&mut world, &asked).await, NOTHING);
-    is_held(
+    is_reported(
         &world,
         "ChartNotApplied",
         "ENABLE_GUESTS, JWT_APP_ID, XMPP_MUC_MODULES",
