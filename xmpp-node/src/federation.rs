@@ -28,6 +28,7 @@ use xmpp_node_api::status::{ClientRefusal, FederationPort};
 use crate::connection::StreamContext;
 use crate::observability::refusals::Refusals;
 use crate::runtime::lock;
+use crate::runtime::managed;
 use crate::security::tls::Swapped;
 
 /// The system's CAs are read again after this time, so that an update needs no restart.
@@ -89,7 +90,11 @@ impl Federation {
         );
         if store.is_empty() {
             warn!(
-                "no remote server can be verified: install the system's CA certificates, or run `xmpp federation set --ca-file`"
+                "no remote server can be verified: install the system's CA certificates, or {}",
+                managed::either(
+                    "run `xmpp federation set --ca-file`",
+                    "set spec.federation.ca"
+                )
             );
         }
         let store = Arc::new(store);

@@ -66,13 +66,10 @@ pub fn progress(
         }
         Some(_) => {
             let why = words(job, &found.pods, now);
-            let field = match why.contains("Fix: name one backup") {
-                true => "; set the backup name in spec.restoreFrom.name",
-                false => "",
-            };
             Restoring::Failed(format!(
-                "spec.restoreFrom: Job {name} failed: {why}{field}; the Job is retried after five minutes, \
-                 or immediately when the spec changes"
+                "spec.restoreFrom: Job {name} failed: {why}; spec.restoreFrom.name selects a \
+                 specific backup; the Job is retried after five minutes, or immediately when the \
+                 spec changes"
             ))
         }
     })

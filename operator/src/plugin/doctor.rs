@@ -1,12 +1,10 @@
 //! `kubectl xmpp doctor`: lists the faults of a cluster, found in conditions, pods and members. Each is listed once, the worst first.
 //!
-//! [`xmpp_doctor`] finds the faults that members report. Their remedies are replaced here by those for Kubernetes, where the resource
-//! decides and the operator would undo a change made in a pod.
+//! [`xmpp_doctor`] finds the faults that members report, and words their fixes for Kubernetes.
 
 use std::collections::BTreeMap;
 
-use xmpp_doctor::kubernetes::on_kubernetes;
-use xmpp_doctor::{Finding, Severity};
+use xmpp_doctor::{Platform, Severity};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
@@ -14,6 +12,8 @@ use super::picture::Picture;
 use super::status::unseen;
 use super::{Answer, Output};
 use crate::view::View;
+
+type Finding = xmpp_doctor::Finding<String>;
 
 pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     let view = picture.view();
@@ -42,7 +42,9 @@ fn not_seen(picture: &Picture) -> impl Iterator<Item = Finding> {
 
 /// All findings.
 pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
-    let name = &picture.cluster.names.cluster;
+    let platform = Platform::Kubernetes {
+        cluster: picture.cluster.names.cluster.clone(),
+    };
     let now = u64::try_from(picture.now.as_millisecond()).unwrap_or_default();
     let now = Timestamp::from_unix_ms(now);
     let mut found: Vec<Finding> = conditions(picture).collect();
@@ -53,6 +55,7 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
         let found = xmpp_doctor::status::findings(node, now);
         found
             .into_iter()
+            .map(|finding| finding.on(&platform))
             .filter(move |finding| !is_renewed(finding, node, generated, now))
     });
     // A member that answered speaks for itself.
@@ -61,7 +64,7 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
         pod.is_some_and(|pod| pod.node.is_some())
     };
     let of_nodes = of_nodes.filter(|it| it.code != "member_not_ready" || !answered(&it.object));
-    found.extend(of_nodes.map(|finding| on_kubernetes(finding, name)));
+    found.extend(of_nodes);
     merged(found)
 }
 
@@ -308,26 +311,6 @@ mod tests {
         assert_eq!(found.len(), 2);
         assert_eq!(found[1].evidence, ["seen by xmpp-0", "seen by xmpp-1"]);
         assert_eq!(found[1].since, since);
-    }
-
-    #[test]
-    fn what_mends_it_is_the_resource_where_an_operator_rules() {
-        let found = on_kubernetes(finding("unknown_bridge", "bridge cb9", ""), "calls");
-        assert!(
-            found.fix.contains("spec.bridges of XmppCluster calls"),
-            "{}",
-            found.fix
-        );
-        let found = on_kubernetes(finding("wrong_secret", "bridge cb1", ""), "calls");
-        assert!(
-            found
-                .fix
-                .contains("kubectl xmpp bridge secret calls cb1 --reveal")
-        );
-        assert_eq!(
-            on_kubernetes(finding("x", "y", ""), "calls").fix,
-            "edit spec.bridges in XmppCluster calls"
-        );
     }
 
     #[test]

@@ -108,7 +108,10 @@ impl AcmeCommand {
             Self::Retry if !state.settings.enabled => {
                 return Err(Failure::refused(
                     "ACME is disabled",
-                    "run `xmpp acme enable`",
+                    managed::either(
+                        "run `xmpp acme enable`",
+                        "set a cert-manager issuer in spec.tls.issuerRef of XmppCluster <cluster>",
+                    ),
                 ));
             }
             Self::Retry => Request::SetAcme(Box::new(state.settings)),
@@ -200,8 +203,11 @@ async fn settled(client: &AdminClient) -> Result<AcmeState, Failure> {
 fn shown(state: &AcmeState) -> String {
     let AcmeState { settings, status } = state;
     if !settings.enabled {
-        return "ACME is disabled; `xmpp acme enable` gets certificates from Let's Encrypt\n"
-            .to_owned();
+        return managed::either(
+            "ACME is disabled; `xmpp acme enable` gets certificates from Let's Encrypt\n",
+            "ACME is disabled; on Kubernetes, cert-manager gets certificates with \
+             spec.tls.issuerRef\n",
+        );
     }
     let mut text = format!(
         "Directory : {}\nPort      : {}\n",

@@ -134,7 +134,7 @@ told_as_json!(
     FederationState,
     FederationLinks,
     Vec<BridgeFacts>,
-    Vec<Finding>,
+    Vec<Finding<String>>,
     Vec<CertificateFacts>,
     SystemFacts
 );

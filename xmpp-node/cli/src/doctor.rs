@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use rustls::ClientConfig;
-use xmpp_doctor::kubernetes::on_kubernetes;
+use xmpp_doctor::Platform;
 use xmpp_doctor::observe::{Files, Role, Scope, observe, roots_of};
 use xmpp_doctor::report::Report;
 use xmpp_node_api::address::HostPort;
@@ -66,11 +66,7 @@ impl DoctorCommand {
     pub(super) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         let scope = self.scope(target)?;
         let mut progress = |stage: &str| step(format_args!("{stage} ..."));
-        let mut report = Report::of(&observe(scope, &mut progress).await);
-        if let Some(name) = super::managed::name() {
-            let findings = report.findings.into_iter();
-            report.findings = findings.map(|it| on_kubernetes(it, &name)).collect();
-        }
+        let report = Report::of(&observe(scope, &mut progress).await, &Platform::current());
         let answer = Answer::of(output, &report, || report.text())?;
         Ok(Answer {
             found: report.found(),

@@ -8,8 +8,8 @@ use xmpp_node_client::admin::Obstacle;
 use super::managed;
 
 /// How to fix a failure of this kind.
-pub(super) const fn for_code(code: ErrorCode) -> &'static str {
-    match code {
+pub(super) fn for_code(code: ErrorCode) -> String {
+    let fix = match code {
         ErrorCode::UnknownBridge => "`xmpp callbridge list` shows the bridges",
         ErrorCode::UnknownUser => "`xmpp user list` shows the users",
         ErrorCode::UnknownDomain => "`xmpp domain list` and `xmpp room list` show the domains",
@@ -17,17 +17,32 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
         ErrorCode::NotFound => "check the arguments; the object may already have been deleted",
         ErrorCode::UnknownMember => "`xmpp cluster status -o wide` shows the members by name",
         ErrorCode::BridgeExists => {
-            "change the secret with `xmpp callbridge rotate`, or remove the bridge with `xmpp callbridge remove`"
+            return managed::either(
+                "change the secret with `xmpp callbridge rotate`, or remove the bridge with `xmpp \
+                 callbridge remove`",
+                "change the Secret of the bridge, or remove the bridge from spec.bridges of \
+                 XmppCluster <cluster>",
+            );
         }
         ErrorCode::UserExists => "to change the password, run `xmpp user password`",
         ErrorCode::NotLeader => {
             "try again in a moment; `xmpp cluster status` shows the leader, or why there is none"
         }
         ErrorCode::NotInitialized => {
-            "create a cluster with `xmpp cluster initialize`, or join one with `xmpp cluster join <address>`"
+            return managed::either(
+                "create a cluster with `xmpp cluster initialize`, or join one with `xmpp cluster \
+                 join <address>`",
+                "`kubectl xmpp plan <cluster>` shows the operator's next step, or why it is \
+                 waiting",
+            );
         }
         ErrorCode::AlreadyInitialized => {
-            "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`"
+            return managed::either(
+                "to start over, save the queued stanzas with `xmpp rescue <file>`, then run `xmpp \
+                 reset`",
+                "the operator creates the cluster; to restore a backup, set spec.restoreFrom in a \
+                 new XmppCluster",
+            );
         }
         ErrorCode::Conflict | ErrorCode::Unavailable => {
             "find the cause with `xmpp cluster status` and `xmpp doctor`, then try again"
@@ -42,18 +57,29 @@ pub(super) const fn for_code(code: ErrorCode) -> &'static str {
             "correct the input and try again; add --help to see the command's usage"
         }
         ErrorCode::Internal => "correct the problem and try again",
-    }
+    };
+    fix.to_owned()
 }
 
 /// How to reach a node that did not answer.
-pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
-    match obstacle {
-        Obstacle::Silence => managed::start(),
+pub(super) fn for_obstacle(obstacle: Obstacle) -> String {
+    let fix = match obstacle {
+        Obstacle::Silence => {
+            return managed::either(
+                "start the node with `xmpp enable`, or create one with `xmpp init <domain>`; to \
+                 use another node, pass --socket, --node or --admin",
+                "the operator starts the node; check `kubectl describe` and `kubectl logs` for \
+                 this pod",
+            );
+        }
         Obstacle::Unresponsive => {
             "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary; a requested change may still take effect when the node resumes"
         }
         Obstacle::Permission => {
-            "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)"
+            return managed::either(
+                "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)",
+                "run the command in the container xmpp-node",
+            );
         }
         Obstacle::Certificate => {
             "use a certificate with the `admin` role from the cluster's internal CA (--certificate, --key)"
@@ -64,7 +90,8 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> &'static str {
         Obstacle::OtherPort => {
             "this is not an admin port: use the port in the node's `admin.listen` setting"
         }
-    }
+    };
+    fix.to_owned()
 }
 
 /// How to fix a failed access to a file.

@@ -10,6 +10,7 @@ use xmpp_node_api::status::{BuildStatus, LevelStatus, NodeStatus};
 use xmpp_node_client::admin::AdminClient;
 
 use super::{Answer, Failure, Output, done, prompt};
+use crate::managed;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LevelCommand {
@@ -132,7 +133,13 @@ pub(super) async fn raise(
                 "cannot raise the feature level to {to}: {}",
                 level.blocked_by.join("; ")
             ),
-            "upgrade or start these members; if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
+            managed::either(
+                "upgrade or start these members; if a member is permanently lost, run `xmpp rescue \
+                 <file>` on its directory, then `xmpp cluster remove <name>`",
+                "upgrade or start these members: `kubectl xmpp plan <cluster>` shows the \
+                 operator's next step, or why it is waiting; if a member's volume is permanently \
+                 lost, run `kubectl annotate pod <pod> xmppcluster.dev/replace=volume`",
+            ),
         ));
     }
     if !yes {

@@ -100,6 +100,7 @@ use self::target::Target;
 use self::user::UserCommand;
 use self::web::WebCommand;
 use xmpp_demo::DemoCommand;
+use xmpp_doctor::Platform;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::arguments;
 
@@ -468,9 +469,9 @@ impl Failure {
     fn as_error(&self) -> AdminError {
         let error = self.described();
         let fix = error.fix.filter(|fix| !fix.is_empty());
-        let fix = fix.unwrap_or_else(|| fixes::for_code(error.code).to_owned());
+        let fix = fix.unwrap_or_else(|| fixes::for_code(error.code));
         AdminError {
-            fix: Some(managed::advice(&fix)),
+            fix: Some(Platform::current().received(&fix)),
             ..error
         }
     }

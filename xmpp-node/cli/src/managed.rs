@@ -1,13 +1,11 @@
-//! Recognises nodes that a Kubernetes operator manages, by the variable [`VARIABLE`].
+//! Recognises nodes that a Kubernetes operator manages, by the variable [`Platform::VARIABLE`].
 //!
 //! The command line does not change what the resource of the operator declares, since the operator would undo it.
 
 use super::Failure;
+use xmpp_doctor::{Fix, Platform};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_client::admin::ClientError;
-
-/// Kind and name of the resource, such as `XmppCluster chat/xmpp`.
-pub(super) const VARIABLE: &str = "XMPP_MANAGED_BY";
 
 /// Refuses a command if this field of the resource replaces it.
 pub(super) fn refuse(field: &str) -> Result<(), Failure> {
@@ -16,36 +14,15 @@ pub(super) fn refuse(field: &str) -> Result<(), Failure> {
 
 /// Refuses a command on a managed node, and names the action to take in the resource instead.
 pub(super) fn refuse_with(action: &str) -> Result<(), Failure> {
-    match std::env::var(VARIABLE) {
+    match std::env::var(Platform::VARIABLE) {
         Ok(resource) if !resource.is_empty() => Err(refusal(action, &resource)),
         _ => Ok(()),
     }
 }
 
-/// The name of the resource that manages this node, if one does.
-pub(super) fn name() -> Option<String> {
-    let resource = std::env::var(VARIABLE).ok().filter(|it| !it.is_empty())?;
-    resource.rsplit([' ', '/']).next().map(str::to_owned)
-}
-
-/// A fix that is written for hosts, as it applies to this node.
-pub(super) fn advice(fix: &str) -> String {
-    match name() {
-        Some(name) => xmpp_doctor::manifest::advice(fix, &name),
-        None => fix.to_owned(),
-    }
-}
-
-/// How to start a node that does not answer.
-pub(super) fn start() -> &'static str {
-    match std::env::var_os(VARIABLE) {
-        Some(_) => {
-            "the operator starts the node; check `kubectl describe` and `kubectl logs` for this pod"
-        }
-        None => {
-            "start the node with `xmpp enable`, or create one with `xmpp init <domain>`; to use another node, pass --socket, --node or --admin"
-        }
-    }
+/// The advice for the platform of this process; see [`Fix::either`].
+pub(super) fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> String {
+    Fix::either(on_hosts, on_kubernetes).on(&Platform::current())
 }
 
 fn refusal(action: &str, resource: &str) -> Failure {

@@ -10,6 +10,7 @@ use super::home::node_file::NodeFile;
 use super::home::{Home, process};
 use super::target::Target;
 use super::{Answer, Failure, Output, enable, status};
+use crate::managed;
 use xmpp_node_client::admin::ClientError;
 
 /// The settings.
@@ -41,10 +42,15 @@ pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, 
             (Err(Failure::Client(ClientError::Unreachable { .. })), Ok(home)) => {
                 // An unreadable configuration is reported as such, not as a missing one.
                 NodeFile::open(&home)?;
-                Err(Failure::Usage(format!(
-                    "no node is configured in {}. Create one with `xmpp init <domain>` or `xmpp join`, or manually with \
-                     `xmpp domain <domain>`. To use another directory, pass --node. To list all commands, run `xmpp --help`",
-                    home.dir().display()
+                Err(Failure::Usage(managed::either(
+                    format!(
+                        "no node is configured in {}. Create one with `xmpp init <domain>` or \
+                         `xmpp join`, or manually with `xmpp domain <domain>`. To use another \
+                         directory, pass --node. To list all commands, run `xmpp --help`",
+                        home.dir().display()
+                    ),
+                    "no node is configured in this directory; omit --node to use the node of this \
+                     pod",
                 )))
             }
             (other, _) => other,

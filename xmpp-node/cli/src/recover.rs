@@ -6,6 +6,7 @@ use xmpp_node_client::text::loss;
 
 use super::backup::restore::begun;
 use super::{Answer, Failure, Output, prompt};
+use crate::managed;
 
 /// Runs `xmpp cluster recover`.
 pub(super) async fn recover(
@@ -18,7 +19,12 @@ pub(super) async fn recover(
     if status.ready.ok {
         return Err(Failure::refused(
             "the cluster has a leader and a majority, so no recovery is needed",
-            "if a member is permanently lost, run `xmpp rescue <file>` on its directory, then `xmpp cluster remove <name>`",
+            managed::either(
+                "if a member is permanently lost, run `xmpp rescue <file>` on its directory, then \
+                 `xmpp cluster remove <name>`",
+                "if a member's volume is permanently lost, run `kubectl annotate pod <pod> \
+                 xmppcluster.dev/replace=volume`",
+            ),
         ));
     }
     let survivors = client.request(call::Survivors {}).await?;
@@ -45,7 +51,10 @@ pub(super) async fn recover(
         format!(
             "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
             survivors.name,
-            crate::managed::advice("run `xmpp cluster join <address>` on each new node")
+            managed::either(
+                "run `xmpp cluster join <address>` on each new node",
+                "wait until the operator has added the other members"
+            )
         )
     })
 }

@@ -17,7 +17,10 @@ fn warnings(reloaded: &Reloaded) -> String {
     if let Some(fault) = &reloaded.unknown {
         return format!(
             "Warning: certificates are up to date, but with this release and configuration the node would not start again: {fault}\nFix: {}\n",
-            managed::advice("correct the configuration file before the next restart")
+            managed::either(
+                "correct the configuration file before the next restart",
+                "correct spec.config of XmppCluster <cluster> before the next restart"
+            )
         );
     }
     let is_overridden = |key: &str| {
@@ -34,15 +37,17 @@ fn warnings(reloaded: &Reloaded) -> String {
         false => format!(
             "Warning: certificates are up to date, but these changed settings require a restart: {}\nFix: {}\n",
             need_restart.join(", "),
-            managed::advice(
-                "restart the node with `xmpp disable` and `xmpp enable`, one member at a time"
+            managed::either(
+                "restart the node with `xmpp disable` and `xmpp enable`, one member at a time",
+                "the operator restarts one pod at a time: `kubectl xmpp plan <cluster>` shows the \
+                 operator's next step, or why it is waiting"
             )
         ),
     };
     let overridden = reloaded.overridden.iter().map(|it| {
         format!(
             "Warning: {it}; restarting the node does not apply the file's value\nFix: {}\n",
-            managed::advice(&it.fix)
+            it.fix
         )
     });
     std::iter::once(first).chain(overridden).collect()

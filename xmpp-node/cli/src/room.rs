@@ -21,7 +21,12 @@ use super::user::{is_unknown, newer};
 use super::{Answer, Failure, Output, done, managed, typed_name};
 
 /// The fix for a cluster without a room service.
-pub(super) const SERVE: &str = "run `xmpp room serve`";
+pub(super) fn serve_advice() -> String {
+    managed::either(
+        "run `xmpp room serve`",
+        "set spec.rooms.enabled of XmppCluster <cluster> to true",
+    )
+}
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RoomCommand {
@@ -323,7 +328,7 @@ fn render_all(rooms: &Rooms) -> String {
         None if rooms.services.is_empty() => {
             format!(
                 "Domain    : none; to enable chat rooms, {}\n",
-                managed::advice(SERVE)
+                serve_advice()
             )
         }
         None => String::new(),

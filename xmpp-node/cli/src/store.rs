@@ -167,7 +167,12 @@ impl Move {
                             "the move was cancelled, and the store is in {}",
                             store.backend
                         ),
-                        "another `xmpp store move` command cancelled the move; run this command again to restart the move",
+                        managed::either(
+                            "another `xmpp store move` command cancelled the move; run this \
+                             command again to restart the move",
+                            "another move replaced this one; check spec.chat.postgresql of \
+                             XmppCluster <cluster>",
+                        ),
                     ));
                 }
                 _ if self.no_wait => {
@@ -218,7 +223,10 @@ fn text(status: &NodeStatus) -> String {
         }
         return format!(
             "The cluster has no store. To create one, {}\n",
-            managed::advice("run `xmpp chat enable`")
+            managed::either(
+                "run `xmpp chat enable`",
+                "set spec.chat of XmppCluster <cluster>"
+            )
         );
     };
     let mut rows = vec![

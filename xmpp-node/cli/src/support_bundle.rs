@@ -14,6 +14,7 @@ use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper_util::rt::TokioIo;
 use serde::Serialize;
 use tokio::time::timeout;
+use xmpp_doctor::Platform;
 use xmpp_doctor::archive::new_file;
 use xmpp_doctor::status::findings;
 use xmpp_node_api::address::HostPort;
@@ -265,6 +266,8 @@ async fn ask(client: &AdminClient, bundle: &mut Bundle) -> Option<NodeStatus> {
     bundle.add("status.json", "status", &status);
     bundle.add_rendered("status.txt", "xmpp cluster status, xmpp status", &status);
     let found = findings(&status, Timestamp::from(SystemTime::now()));
+    let platform = Platform::current();
+    let found: Vec<_> = found.into_iter().map(|it| it.on(&platform)).collect();
     bundle.add("findings.json", "problems found in the status", &found);
     match in_time(client.request(call::ListBridges { reveal: false })).await {
         Ok(bridges) => {

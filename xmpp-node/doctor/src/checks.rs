@@ -55,12 +55,7 @@ fn merge(known: &mut Finding, other: Finding) {
             known.evidence.push(line);
         }
     }
-    for line in other.fix.lines() {
-        if known.fix.lines().count() < MAX_EVIDENCE && !known.fix.lines().any(|it| it == line) {
-            known.fix.push('\n');
-            known.fix.push_str(line);
-        }
-    }
+    known.fix.merge(&other.fix, MAX_EVIDENCE);
     known.since = match (known.since, other.since) {
         (Some(one), Some(two)) => Some(one.min(two)),
         (one, two) => one.or(two),

@@ -8,6 +8,8 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::plugin;
 
 /// A link that has failed for less than this is only a notice, because remote servers restart.
 const STUCK_MS: u64 = 60_000;
@@ -24,8 +26,8 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         && !status.has_abuse_address
     {
         let domain = &open.domain;
-        let what =
-            "no abuse address is published, so other servers may block this one without notice";
+        let what = "no abuse address is published, so other servers may block this one without \
+            notice";
         let finding = Finding::new(
             Code::AbuseAddressMissing,
             Severity::Warning,
@@ -33,8 +35,9 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
             what,
         )
         .seen(format!("{domain} federates with all servers"))
-        .mended_by(format!(
-            "xmpp cluster contacts --set abuse=mailto:abuse@{domain}"
+        .mended_by(Fix::either(
+            format!("xmpp cluster contacts --set abuse=mailto:abuse@{domain}"),
+            "set spec.federation.abuseAddress of XmppCluster <cluster>",
         ));
         found.push(finding);
     }
@@ -43,7 +46,7 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         let what = "users have reported spam or abuse";
         let finding = Finding::new(Code::SpamReported, Severity::Notice, "federation", what)
             .seen(format!("reports: {}", status.spam_reports))
-            .mended_by("review the reports with `xmpp federation reports`");
+            .mended_by(Fix::new("review the reports with ").and(plugin("federation reports")));
         found.push(finding);
     }
     found
@@ -55,12 +58,22 @@ fn ports(node: &str, status: &FederationStatus) -> Option<Finding> {
     let closed: Vec<String> = closed.collect();
     (!closed.is_empty()).then(|| {
         let what = format!("{node} cannot open a port for remote servers");
-        Finding::new(Code::FederationPortClosed, Severity::Fault, format!("node {node}"), what)
-            .all_seen(closed)
-            .mended_by(
-                "stop the program that uses the port, and the node opens it within seconds; to use other \
-                 ports, set federation.listen and federation.direct_listen in node.toml and restart the node",
-            )
+        Finding::new(
+            Code::FederationPortClosed,
+            Severity::Fault,
+            format!("node {node}"),
+            what,
+        )
+        .all_seen(closed)
+        .mended_by(Fix::either(
+            "stop the program that uses the port, and the node opens it within seconds; to use \
+             other ports, set federation.listen and federation.direct_listen in node.toml and \
+             restart the node",
+            format!(
+                "check that no other container of the pod {node} uses the ports 5269 and 5270; the \
+                 node opens a free port within seconds"
+            ),
+        ))
     })
 }
 
@@ -68,9 +81,16 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
     let FederatedName { name, domain, .. } = of;
     let related = status.names.iter().filter(|it| it.domain == *domain);
     let names = related.map(|it| &*it.name).collect::<Vec<_>>().join(", ");
-    let install = format!(
-        "get a certificate for {names} from a public CA with `xmpp acme enable`, or install one with `xmpp domain set \
-         {domain} --certificate-file <file> --key-file <file>`"
+    let install = Fix::either(
+        format!(
+            "get a certificate for {names} from a public CA with `xmpp acme enable`, or install \
+             one with `xmpp domain set {domain} --certificate-file <file> --key-file <file>`"
+        ),
+        format!(
+            "get a certificate for {names} from a public CA with spec.tls.issuerRef of XmppCluster \
+             <cluster>, or name the Secret of such a certificate in spec.tls.secretRef or in the \
+             domain's entry of spec.domains"
+        ),
     );
     let object = format!("domain {name}");
     if of.lacks_certificate {
@@ -83,11 +103,16 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
         );
     }
     of.private_ca.then(|| {
-        let what = format!("the certificate of {name} is not from a public CA, so only servers that trust its CA accept it");
+        let what = format!(
+            "the certificate of {name} is not from a public CA, so only servers that trust its CA \
+             accept it"
+        );
         let (severity, fix) = match of.mode {
             FederationMode::List => (
                 Severity::Notice,
-                format!("give the CA certificate to the administrators of the listed domains; otherwise, {install}"),
+                Fix::new("give the CA certificate to the administrators of the listed domains")
+                    .then("otherwise, ")
+                    .and(install),
             ),
             _ => (Severity::Warning, install),
         };
@@ -103,11 +128,17 @@ fn refusal(refusal: &ClientRefusal) -> Option<Finding> {
     let (severity, fix) = match refusal.cause {
         Limit => (
             Severity::Warning,
-            "raise the reported limit in the section [federation] of node.toml, and restart the node",
+            Fix::either(
+                "raise the reported limit in the section [federation] of node.toml, and restart \
+                 the node",
+                "raise the reported limit in spec.config.federation of XmppCluster <cluster>",
+            ),
         ),
         ServerCertificate | ServerPolicy | ServerStream => (
             Severity::Notice,
-            "if that server should be accepted, run `xmpp federation test` with its domain",
+            Fix::new("if that server should be accepted, run ")
+                .and(plugin("federation test"))
+                .and(" with its domain"),
         ),
         _ => return None,
     };
@@ -153,9 +184,10 @@ fn link(link: &FederationLink, now: Timestamp) -> Finding {
             link.queue.stanzas, link.failures
         ))
         .all_seen(link.last_error.clone())
-        .mended_by(format!(
-            "to find the cause, run `xmpp federation test {remote} --from {local}`"
-        ));
+        .mended_by(
+            Fix::new("to find the cause, run ")
+                .and(plugin(&format!("federation test {remote} --from {local}"))),
+        );
     Finding { since, ..finding }
 }
 
@@ -198,7 +230,7 @@ pub fn trial(trial: &FederationTrial) -> Finding {
         .mended_by(fix(failed.step, trial))
 }
 
-fn fix(step: TrialStep, trial: &FederationTrial) -> String {
+fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
     let FederationTrial {
         node,
         local,
@@ -206,37 +238,69 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> String {
         ..
     } = trial;
     match step {
-        TrialStep::Policy => format!(
-            "if {remote} is blocked, run `xmpp federation unblock` with the blocked domain; if the mode excludes it, run \
-             `xmpp federation enable {local}` with `--mode open`, or with `--mode list --allow {remote}`"
-        ),
-        TrialStep::Dns => format!(
-            "check the spelling of {remote} and the DNS servers of {node}; if {remote} has no DNS records, run `xmpp \
-             federation set --address {remote}=<host>:<port>`"
-        ),
-        TrialStep::Address => format!(
-            "if {remote} is in your own network, run `xmpp federation set --allow-network <network>`"
-        ),
-        TrialStep::Connect => format!(
-            "allow outgoing TCP connections from {node} to that address; if the connection is refused, tell the \
-             administrator of {remote}"
-        ),
-        TrialStep::Tls => format!(
-            "ask the administrator of {remote} to check that the port serves {remote} to other servers, with TLS 1.2 or later"
-        ),
-        TrialStep::Certificate => format!(
-            "ask the administrator of {remote} to install a valid certificate for that name; if {remote} uses a private CA, \
-             run `xmpp federation set --ca-file <file>`"
-        ),
-        TrialStep::Authentication => format!(
-            "check that the certificate of {local} is from a CA that {remote} trusts, and that the DNS records of {local} \
-             exist (`xmpp doctor` checks both); otherwise, ask the administrator of {remote} whether {local} is blocked there"
-        ),
-        TrialStep::Incoming => format!(
-            "publish the records from `xmpp cluster dns`, and allow incoming TCP connections to their ports on all members; \
-             check that {remote} trusts the certificate of {local}; `xmpp doctor` checks the records and the certificate. \
-             If all of that is correct, retry in five minutes: after a failed connection, ejabberd waits that long"
-        ),
+        TrialStep::Policy => Fix::new(format!("if {remote} is blocked, "))
+            .and(Fix::either(
+                "run `xmpp federation unblock` with the blocked domain",
+                "remove the blocked domain from spec.federation.blocked, or run `kubectl xmpp \
+                 federation unblock` with it",
+            ))
+            .then("if the mode excludes it, ")
+            .and(Fix::either(
+                format!(
+                    "run `xmpp federation enable {local}` with `--mode open`, or with `--mode list \
+                     --allow {remote}`"
+                ),
+                format!(
+                    "set the mode of {local} in spec.federation to Open, or to List with {remote} \
+                     in allow"
+                ),
+            )),
+        TrialStep::Dns => Fix::new(format!(
+            "check the spelling of {remote} and the DNS servers of {node}"
+        ))
+        .then(format!("if {remote} has no DNS records, "))
+        .and(Fix::either(
+            format!("run `xmpp federation set --address {remote}=<host>:<port>`"),
+            "add its address to spec.federation.addresses",
+        )),
+        TrialStep::Address => {
+            Fix::new(format!("if {remote} is in your own network, ")).and(Fix::either(
+                "run `xmpp federation set --allow-network <network>`",
+                "add that network to spec.federation.allowedNetworks",
+            ))
+        }
+        TrialStep::Connect => Fix::new(format!(
+            "allow outgoing TCP connections from {node} to that address; if the connection is \
+             refused, tell the administrator of {remote}"
+        )),
+        TrialStep::Tls => Fix::new(format!(
+            "ask the administrator of {remote} to check that the port serves {remote} to other \
+             servers, with TLS 1.2 or later"
+        )),
+        TrialStep::Certificate => Fix::new(format!(
+            "ask the administrator of {remote} to install a valid certificate for that name"
+        ))
+        .then(format!("if {remote} uses a private CA, "))
+        .and(Fix::either(
+            "run `xmpp federation set --ca-file <file>`",
+            "add that CA to spec.federation.ca",
+        )),
+        TrialStep::Authentication => Fix::new(format!(
+            "check that the certificate of {local} is from a CA that {remote} trusts, and that the \
+             DNS records of {local} exist (`xmpp doctor` checks both); otherwise, ask the \
+             administrator of {remote} whether {local} is blocked there"
+        )),
+        TrialStep::Incoming => Fix::new("publish the records from ")
+            .and(Fix::either(
+                "`xmpp cluster dns`",
+                "status.dns.zone of XmppCluster <cluster> (they require spec.expose)",
+            ))
+            .and(format!(
+                ", and allow incoming TCP connections to their ports on all members; check that \
+                 {remote} trusts the certificate of {local}; `xmpp doctor` checks the records and \
+                 the certificate. If all of that is correct, retry in five minutes: after a failed \
+                 connection, ejabberd waits that long"
+            )),
     }
 }
 
@@ -282,7 +346,12 @@ mod tests {
         let codes = ["federation_port_closed", "federation_name_missing"];
         assert_eq!(kinds(&found), codes.map(|it| (it, Severity::Fault)));
         assert_eq!(found[0].evidence, ["192.0.2.1:5269: in use"]);
-        assert!(found[1].fix.contains("for a.test, rooms.a.test from"));
+        assert!(
+            found[1]
+                .fix
+                .on_hosts
+                .contains("for a.test, rooms.a.test from")
+        );
     }
 
     #[test]
@@ -370,6 +439,6 @@ mod tests {
         );
         let failed = of(TrialStep::Certificate, false);
         assert_eq!(failed.evidence, ["certificate: FAILED: no dns: ok"]);
-        assert!(failed.severity == Severity::Fault && failed.fix.contains("--ca-file"));
+        assert!(failed.severity == Severity::Fault && failed.fix.on_hosts.contains("--ca-file"));
     }
 }

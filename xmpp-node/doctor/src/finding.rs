@@ -4,10 +4,12 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
+use crate::fix::{Fix, Platform};
 
-/// A present or coming fault.
+/// A present or coming fault. A check gives it a [`Fix`] for both platforms. Only the result of
+/// [`Finding::on`], whose fix is a text, can be printed or serialised.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
+pub struct Finding<F = Fix> {
     /// Its code for programs, in lower case with `_`. The meaning of a code never changes.
     pub code: String,
     /// Its severity.
@@ -19,7 +21,7 @@ pub struct Finding {
     /// The observed facts, one for each line, without secrets.
     pub evidence: Vec<String>,
     /// The exact command or record that fixes it.
-    pub fix: String,
+    pub fix: F,
     /// Begin of the fault, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
@@ -39,7 +41,7 @@ impl Finding {
             what: what.into(),
             object: object.into(),
             evidence: Vec::new(),
-            fix: String::new(),
+            fix: Fix::default(),
             since: None,
         }
     }
@@ -57,9 +59,23 @@ impl Finding {
     }
 
     /// Sets the fix.
-    pub(crate) fn mended_by(mut self, fix: impl Into<String>) -> Self {
+    pub(crate) fn mended_by(mut self, fix: impl Into<Fix>) -> Self {
         self.fix = fix.into();
         self
+    }
+
+    /// The finding with the fix for a platform.
+    #[must_use]
+    pub fn on(self, platform: &Platform) -> Finding<String> {
+        Finding {
+            code: self.code,
+            severity: self.severity,
+            what: self.what,
+            object: self.object,
+            evidence: self.evidence,
+            fix: self.fix.on(platform),
+            since: self.since,
+        }
     }
 }
 

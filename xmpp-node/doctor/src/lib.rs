@@ -10,13 +10,14 @@ pub mod code;
 pub mod facts;
 pub mod federation;
 pub mod finding;
-pub mod kubernetes;
-pub mod manifest;
+pub mod fix;
 pub mod observe;
 pub mod report;
 pub mod status;
+mod steps;
 mod trust;
 mod wire;
 
 pub use code::Code;
 pub use finding::{Finding, Severity};
+pub use fix::{Fix, Platform};

@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use crate::checks;
 use crate::facts::{Facts, Outcome, Reach};
 use crate::finding::{Finding, Severity};
+use crate::fix::Platform;
 
 /// The findings, and the extent of the checks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The findings, the worst first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<Finding<String>>,
     /// The extent of the checks.
     pub looked_at: LookedAt,
 }
@@ -41,13 +42,14 @@ pub struct LookedAt {
 }
 
 impl Report {
-    /// Runs the checks on the facts.
+    /// Runs the checks on the facts, and words the fixes for the platform.
     #[must_use]
-    pub fn of(facts: &Facts) -> Self {
+    pub fn of(facts: &Facts, platform: &Platform) -> Self {
+        let found = checks::findings(facts).into_iter();
         let named = || facts.ports.iter().filter(|port| !port.of.is_empty());
         let attempts = facts.trial.iter().flat_map(|trial| &trial.attempts);
         Self {
-            findings: checks::findings(facts),
+            findings: found.map(|it| it.on(platform)).collect(),
             looked_at: LookedAt {
                 nodes: facts.statuses().count(),
                 nodes_asked: facts.nodes.len(),
@@ -98,7 +100,8 @@ impl Report {
         // Writing to a string cannot fail.
         let _ = writeln!(
             text,
-            "{line}\nChecked: {} of {} nodes, {} DNS server(s), {} of {} ports, {} certificate(s) in files.",
+            "{line}\nChecked: {} of {} nodes, {} DNS server(s), {} of {} ports, {} certificate(s) \
+             in files.",
             at.nodes,
             at.nodes_asked,
             at.dns_servers,
@@ -122,13 +125,13 @@ impl Report {
 
 /// The findings as text, one paragraph for each.
 #[must_use]
-pub fn text(findings: &[Finding]) -> String {
+pub fn text(findings: &[Finding<String>]) -> String {
     let mut text = String::new();
     findings.iter().for_each(|finding| one(&mut text, finding));
     text
 }
 
-fn one(text: &mut String, finding: &Finding) {
+fn one(text: &mut String, finding: &Finding<String>) {
     let severity = match finding.severity {
         Severity::Fault => "FAULT",
         Severity::Warning => "WARNING",
@@ -181,12 +184,12 @@ mod tests {
         .seen("two")
         .mended_by("first\nsecond");
         let report = Report {
-            findings: vec![finding],
+            findings: vec![finding.on(&Platform::Hosts)],
             looked_at: LookedAt::default(),
         };
         let text = report.text();
-        let expected = "FAULT srv_missing: it is ?[2J missing\n  Where  record a SRV\n  Seen   one\n         two\n  \
-                        Fix    first\n         second\n\nFound: 1 fault, 0 warnings";
+        let expected = "FAULT srv_missing: it is ?[2J missing\n  Where  record a SRV\n  Seen   \
+            one\n         two\n  Fix    first\n         second\n\nFound: 1 fault, 0 warnings";
         assert!(text.starts_with(expected), "{text}");
         assert!(
             text.ends_with("No node, DNS server or port could be reached.\n"),

@@ -21,6 +21,8 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{PLAN, replace_volume, rescue_pod};
 
 /// The findings of one node, the worst first.
 #[must_use]
@@ -55,13 +57,19 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
     let (seen, needed) = (status.votes_seen, status.votes_needed);
     status.quorum_lost_since().map(|since| {
         let away = status.peers.iter().filter(|peer| !peer.reachable);
-        let mut fixes = vec!["fix each unreachable member; this member keeps its state and queues".to_owned()];
-        fixes.extend(away.clone().map(|peer| reached_again(peer, status)));
-        fixes.push(
-            "if the members' addresses have changed, run `xmpp cluster reach <address>`; if their disks are permanently \
-             lost, run `xmpp cluster recover`"
-                .to_owned(),
-        );
+        let fix = Fix::new("fix each unreachable member; this member keeps its state and queues");
+        let fix = away
+            .clone()
+            .map(|peer| reached_again(peer, status))
+            .fold(fix, Fix::below)
+            .below(Fix::either(
+                "if the members' addresses have changed, run `xmpp cluster reach <address>`; if \
+                 their disks are permanently lost, run `xmpp cluster recover`",
+                format!(
+                    "{PLAN}; if most volumes are permanently lost, accept the loss with the \
+                     command in the condition Degraded of XmppCluster <cluster>"
+                ),
+            ));
         Finding {
             code: Code::QuorumLost.text().to_owned(),
             severity: Severity::Fault,
@@ -83,7 +91,7 @@ fn quorum(status: &NodeStatus) -> Option<Finding> {
                     )
                 })
                 .collect(),
-            fix: fixes.join("\n"),
+            fix,
             since: Some(since),
         }
     })
@@ -103,7 +111,10 @@ fn ledger(status: &NodeStatus) -> Option<Finding> {
             "accepted {}, applied index {}",
             ledger.accepted, status.applied
         )],
-        fix: "report this as a bug, and attach the archive from `xmpp support-bundle`".to_owned(),
+        fix: Fix::new("report this as a bug, and attach the archive from ").and(Fix::either(
+            "`xmpp support-bundle`",
+            "`kubectl xmpp report <cluster>`",
+        )),
         since: None,
     })
 }
@@ -145,55 +156,92 @@ pub(crate) fn reason(peer: &PeerStatus) -> String {
 }
 
 /// The fix for an unreachable member.
-pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> String {
+pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
     let (to, at, from) = (&peer.name, &peer.address, &status.name);
     let cause = peer.failure.as_ref().map(|failure| failure.cause);
     match cause {
         None | Some(LinkCause::NoAnswer) => {
-            // Without a quorum no member can be removed.
-            let or = match status.has_quorum() {
-                false => String::new(),
-                true => format!(
-                    "; to save that member's queued stanzas, run `xmpp rescue <file>` on it; if the member is permanently lost, run `xmpp cluster remove {to}`"
-                ),
-            };
             let (host, port) = (at.host(), at.port());
-            format!(
-                "start {to} (run `xmpp enable` on its host), or open TCP port {port} to {host}{or}"
-            )
+            let start = Fix::either(
+                format!(
+                    "start {to} (run `xmpp enable` on its host), or open TCP port {port} to {host}"
+                ),
+                format!(
+                    "run `kubectl describe pod {to}` to find the cause, and check that no \
+                     NetworkPolicy blocks TCP port {port} between the members"
+                ),
+            );
+
+            // Without a quorum no member can be removed.
+            if !status.has_quorum() {
+                return start;
+            }
+
+            start
+                .then("to save that member's queued stanzas, run ")
+                .and(Fix::either("`xmpp rescue <file>` on it", rescue_pod(to)))
+                .then(Fix::either(
+                    format!("if the member is permanently lost, run `xmpp cluster remove {to}`"),
+                    format!(
+                        "if its volume is permanently lost, run {}",
+                        replace_volume(to)
+                    ),
+                ))
         }
-        Some(LinkCause::NoAddress) => format!(
-            "add an A or AAAA record for {}, or an entry in /etc/hosts on {from}",
-            at.host()
-        ),
-        Some(LinkCause::OtherNode) if !status.has_quorum() => format!(
-            "{to} lost its data or was reset, and can rejoin only when there is a quorum: start the other members that still have their data"
-        ),
-        Some(LinkCause::OtherNode) => {
+        Some(LinkCause::NoAddress) => Fix::either(
             format!(
-                "the member lost its data or was reset; on {to}: xmpp cluster join {}",
-                status.address
-            )
+                "add an A or AAAA record for {}, or an entry in /etc/hosts on {from}",
+                at.host()
+            ),
+            format!(
+                "check that the pod {to} exists (`kubectl describe pod {to}`), and that {from} can \
+                 reach the DNS service of Kubernetes"
+            ),
+        ),
+        Some(LinkCause::OtherNode) if !status.has_quorum() => Fix::new(format!(
+            "{to} lost its data or was reset, and can rejoin only when there is a quorum: start \
+             the other members that still have their data"
+        )),
+        Some(LinkCause::OtherNode) => {
+            Fix::new("the member lost its data or was reset").then(Fix::either(
+                format!("on {to}: xmpp cluster join {}", status.address),
+                format!("the operator makes it rejoin: {PLAN}"),
+            ))
         }
         Some(LinkCause::Certificate) => certified_again(peer, status),
-        Some(LinkCause::Refused) => format!(
-            "fix the reported connection error; `journalctl -u 'xmpp-node@*'` on {from} and {to} shows the details"
-        ),
+        Some(LinkCause::Refused) => {
+            Fix::new("fix the reported connection error").then(Fix::either(
+                format!("`journalctl -u 'xmpp-node@*'` on {from} and {to} shows the details"),
+                format!("`kubectl logs {from}` and `kubectl logs {to}` show the details"),
+            ))
+        }
     }
 }
 
 /// The fix for a refused certificate, which names the trust bundle if the node has one.
-fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> String {
+fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
     let (to, from) = (&peer.name, &status.name);
     let failure = peer.failure.as_ref();
     let bundle = failure.and_then(|failure| failure.reason.rsplit_once(" is not in "));
+    let on_kubernetes = format!(
+        "compare the clocks of the Kubernetes nodes of {from} and {to} (`date -u`), and check that \
+         the operator is running, because it issues the members' certificates"
+    );
     match bundle {
-        Some((_, bundle)) => format!(
-            "on {from}: append the certificate of {to} (its `peer.certificate` file) to {bundle}; then run `xmpp reload`"
+        Some((_, bundle)) => Fix::either(
+            format!(
+                "on {from}: append the certificate of {to} (its `peer.certificate` file) to \
+                 {bundle}; then run `xmpp reload`"
+            ),
+            on_kubernetes,
         ),
-        None => format!(
-            "compare the clocks of {from} and {to} (`date -u`), and check that each trusts the other's \
-             certificate (`peer.ca` or `peer.trust` in node.toml); run `xmpp doctor` on {to} for details"
+        None => Fix::either(
+            format!(
+                "compare the clocks of {from} and {to} (`date -u`), and check that each trusts the \
+                 other's certificate (`peer.ca` or `peer.trust` in node.toml); run `xmpp doctor` \
+                 on {to} for details"
+            ),
+            on_kubernetes,
         ),
     }
 }
@@ -207,15 +255,28 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         let left = known.not_after.unix_ms().saturating_sub(now.unix_ms());
         (left < EXPIRES_SOON_MS).then(|| Finding {
             code: Code::CertificateExpiry.text().to_owned(),
-            severity: if left == 0 { Severity::Fault } else { Severity::Warning },
+            severity: if left == 0 {
+                Severity::Fault
+            } else {
+                Severity::Warning
+            },
             what: match left {
                 0 => format!("the {which} certificate has expired"),
                 left => format!("the {which} certificate expires in {} days", left / DAY_MS),
             },
             object: format!("file {}", known.certificate_file),
-            evidence: vec![format!("serial {}, valid until {}", known.serial, known.not_after.shown())],
-            fix: "put a renewed certificate into that file; the node loads it within ten seconds, or immediately \
-             after `xmpp reload`".to_owned(),
+            evidence: vec![format!(
+                "serial {}, valid until {}",
+                known.serial,
+                known.not_after.shown()
+            )],
+            fix: Fix::either(
+                "put a renewed certificate into that file; the node loads it within ten seconds, \
+                 or immediately after `xmpp reload`",
+                "check that the operator is running, because it renews the certificates that it \
+                 generated; with spec.tls.issuerRef, check the Certificate <cluster>; you must \
+                 renew a certificate from spec.tls.secretRef yourself",
+            ),
             since: (left == 0).then_some(known.not_after),
         })
     });
@@ -243,7 +304,7 @@ mod tests {
         let told = found.iter().find(|finding| finding.code == "not_ready");
         assert!(
             told.is_some_and(|told| told.what.ends_with("is an outdated copy")
-                && told.fix.contains("running most recently"))
+                && told.fix.on_hosts.contains("running most recently"))
         );
     }
 }

@@ -49,6 +49,7 @@ use crate::node::Node;
 use crate::node::parts::router_limits;
 use crate::replication::consensus::ConsensusError;
 use crate::replication::consensus::types::Member;
+use crate::runtime::managed;
 use crate::security::sealing::SealingKey;
 use xmpp_node_client::nearest::instead;
 
@@ -286,7 +287,9 @@ impl Node {
                          {error}"
                     );
                     AdminError::new(ErrorCode::Invalid, text)
-                        .with_fix("fix the configuration file; the previous settings remain in use")
+                        .with_fix(managed::either("fix the configuration file; the previous \
+                            settings remain in use", "fix spec.config of XmppCluster <cluster>; \
+                                the previous settings remain in use"))
                 })?;
                 self.with_overridden_keys(reloaded)
             },
@@ -380,9 +383,12 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         ConsensusError::AlreadyInitialized => ErrorCode::AlreadyInitialized,
         ConsensusError::UnknownMember => ErrorCode::UnknownMember,
         ConsensusError::LastMember => {
-            return AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "save the node's stanzas with `xmpp rescue <file>`, then run `xmpp reset` on its host; in a pod, delete the XmppCluster with `kubectl delete`",
-            );
+            return AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                "save the node's stanzas with `xmpp rescue <file>`, then run `xmpp reset` on its \
+                 host; in a pod, delete the XmppCluster with `kubectl delete`",
+                "save the node's stanzas with `kubectl exec <pod> -- xmpp rescue -`, then delete \
+                 XmppCluster <cluster> with `kubectl delete`",
+            ));
         }
         ConsensusError::TooManyMembers
         | ConsensusError::Taken(_)
@@ -396,11 +402,15 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
             );
         }
         ConsensusError::Untrusted(_) => {
-            return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "check that the address is the peer port (default: 7222), not a port for clients or bridges. If the port is \
-                 correct, the two nodes do not trust each other: add the certificates of both nodes to the trust bundle of \
-                 each node (`xmpp cluster trust`), or issue both certificates from the same CA (`peer.ca`)",
-            );
+            return AdminError::new(ErrorCode::Unavailable, text).with_fix(managed::either(
+                "check that the address is the peer port (default: 7222), not a port for clients \
+                 or bridges. If the port is correct, the two nodes do not trust each other: add \
+                 the certificates of both nodes to the trust bundle of each node (`xmpp cluster \
+                 trust`), or issue both certificates from the same CA (`peer.ca`)",
+                "check that the address is the peer port (default: 7222) of a pod of XmppCluster \
+                 <cluster>, and that the operator is running, because it issues the certificates \
+                 with which the members trust each other",
+            ));
         }
         ConsensusError::NoSuccessor => ErrorCode::Unavailable,
         ConsensusError::Raft(_) => ErrorCode::Internal,

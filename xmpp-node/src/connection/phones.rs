@@ -9,6 +9,8 @@ use xmpp_core::modules::{archive, jitsi, password, pep, push, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::config::{ClientTiming, Clients, Timing};
 
+use crate::runtime::managed;
+
 /// Longer than the five minutes after which phones send their own pings, so that the server rarely wakes them.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -48,8 +50,13 @@ pub(super) fn warn_of_configured_timeout(seconds: u32) {
     WARNING.call_once(|| {
         warn!(
             seconds,
-            "phones with push leave their rooms after the configured resumption timeout; remove detach_timeout and \
-             detach_timeout_max from node.toml, or run `xmpp chat push-timeout 72h` (`0s` keeps this behaviour)"
+            "phones with push leave their rooms after the configured resumption timeout; {}",
+            managed::either(
+                "remove detach_timeout and detach_timeout_max from node.toml, or run `xmpp chat \
+                 push-timeout 72h` (`0s` keeps this behaviour)",
+                "remove spec.clients.detachTimeoutSeconds and spec.limits.detachTimeoutSeconds, or \
+                 set spec.chat.pushTimeoutSeconds to 259200 (0 keeps this behaviour)"
+            )
         );
     });
 }

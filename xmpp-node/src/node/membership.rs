@@ -20,6 +20,7 @@ use crate::node::settings::Settings;
 use crate::observability::events::Event;
 use crate::replication::consensus::membership_check::MembershipState;
 use crate::replication::consensus::{ConsensusError, rescue};
+use crate::runtime::managed;
 use crate::runtime::ticks;
 use crate::security::identity::Identity;
 use crate::security::sealing::SealingKey;
@@ -268,7 +269,10 @@ impl Node {
             }
             let unknown = self.consensus.members().is_empty();
             if refusals >= REFUSALS && unknown && self.settings.seeds.is_empty() {
-                return warn!("the cluster rejected this node; waiting for `xmpp cluster join`");
+                return warn!(
+                    "the cluster rejected this node; waiting for {}",
+                    managed::either("`xmpp cluster join`", "the operator")
+                );
             }
             sleep(JOIN_PERIOD).await;
         }

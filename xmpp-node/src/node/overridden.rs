@@ -13,6 +13,7 @@ use xmpp_node_api::status::OverriddenKey;
 
 use super::Node;
 use super::parts::differing_limits;
+use crate::runtime::managed;
 use crate::runtime::ticks;
 
 /// How often the file is compared with the cluster, for the log.
@@ -76,8 +77,7 @@ impl Node {
 }
 
 fn log(it: &OverriddenKey) {
-    let fix = crate::runtime::managed::advice(&it.fix);
-    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix, "a cluster-wide setting overrides a key in the configuration file");
+    tracing::warn!(key = it.key, file = %it.file, cluster = %it.cluster, fix = it.fix, "a cluster-wide setting overrides a key in the configuration file");
 }
 
 impl FileKeys {
@@ -155,7 +155,11 @@ impl FileKeys {
             );
         }
         if !self.config.relays.is_empty() && domains.iter().all(|it| it.relays > 0) {
-            let fix = "xmpp jitsi setup without relay options (or the admin request put_domain without relays)".to_owned();
+            let fix = managed::either(
+                "xmpp jitsi setup without relay options (or the admin request put_domain without \
+                 relays)",
+                "remove spec.jitsi.relays from XmppCluster <cluster>",
+            );
             add("relay", &"relays", &"per-domain relays", fix);
         }
         found

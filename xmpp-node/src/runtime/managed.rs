@@ -1,46 +1,18 @@
-//! Adapts advice to a node in a pod, where the `XmppCluster` manifest replaces the configuration file.
+//! Words advice for a node in a pod, where the `XmppCluster` replaces the configuration file and
+//! many commands.
 
-/// The operator sets this variable to the kind and name of its resource, such as `XmppCluster chat/xmpp`.
-const VARIABLE: &str = "XMPP_MANAGED_BY";
+use xmpp_doctor::{Fix, Platform};
 
-/// The resource that manages this node; empty without an operator.
+/// The resource that manages this node, such as `XmppCluster chat/xmpp`; empty without an operator.
 pub(crate) fn resource() -> String {
-    std::env::var(VARIABLE).unwrap_or_default()
+    std::env::var(Platform::VARIABLE).unwrap_or_default()
 }
 
-/// The name of the `XmppCluster` in a [`resource`].
-pub(crate) fn name(resource: &str) -> Option<&str> {
-    resource
-        .rsplit([' ', '/'])
-        .next()
-        .filter(|it| !it.is_empty())
+/// The advice for the platform of this process; see [`Fix::either`].
+pub(crate) fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> String {
+    Fix::either(on_hosts, on_kubernetes).on(&Platform::current())
 }
 
-/// Translates a fix that is written for hosts, if this node runs in a pod.
-pub(crate) fn advice(fix: &str) -> String {
-    name(&resource()).map_or_else(
-        || fix.to_owned(),
-        |it| xmpp_doctor::manifest::advice(fix, it),
-    )
-}
-
-/// The fix for a damaged data directory.
-pub(crate) fn replace_member(on_host: &'static str) -> &'static str {
-    match name(&resource()) {
-        Some(_) => {
-            "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, then delete this pod and its PersistentVolumeClaim; the operator replaces the member"
-        }
-        None => on_host,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_managed_node_has_a_resource_name() {
-        assert_eq!(name("XmppCluster chat/xmpp"), Some("xmpp"));
-        assert_eq!(name(""), None);
-    }
-}
+/// How a pod gets rid of a damaged data directory.
+pub(crate) const REPLACE_MEMBER: &str = "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, \
+     then delete this pod and its PersistentVolumeClaim; the operator replaces the member";

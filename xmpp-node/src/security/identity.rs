@@ -17,6 +17,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::private::write_for_owner_alone;
+use crate::runtime::managed;
 use crate::security::sealing::{self, SealingKey};
 
 /// The identity on the volume. See the module documentation.
@@ -62,11 +63,11 @@ pub enum IdentityError {
     Newer(PathBuf),
     /// The content of a file has changed.
     #[error(
-        "{0} is damaged; {fix}", fix = crate::runtime::managed::replace_member("if a majority of \
+        "{0} is damaged; {fix}", fix = managed::either("if a majority of \
              the other members is running, save the stanzas with `xmpp rescue <file>`, delete \
              identity.json, sealing.key, log and snapshots in that directory, and restart the \
              node; the node rejoins as a new member automatically if `cluster.seeds` is set, \
-             otherwise run `xmpp cluster join`")
+             otherwise run `xmpp cluster join`", managed::REPLACE_MEMBER)
     )]
     Damaged(PathBuf),
     /// The system gave no random numbers.

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use maud::{Markup, html};
 use tracing::Level;
-use xmpp_doctor::{Finding, Severity, status::findings};
+use xmpp_doctor::{Finding, Platform, Severity, status::findings};
 use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus, StoreState,
@@ -20,6 +20,7 @@ use super::overview::{self, Figures};
 use super::picture;
 use super::traffic::Traffic;
 use crate::runtime::managed;
+
 use xmpp_node_client::text::{age, milliseconds, store_text};
 
 /// The page.
@@ -43,11 +44,9 @@ pub(super) fn parts(
     now: Timestamp,
     instant: Instant,
 ) -> Markup {
-    let mut found = findings(status, now);
-    if let Some(name) = managed::name(&managed::resource()) {
-        let translate = |it| xmpp_doctor::kubernetes::on_kubernetes(it, name);
-        found = found.into_iter().map(translate).collect();
-    }
+    let platform = Platform::current();
+    let found = findings(status, now).into_iter();
+    let found: Vec<_> = found.map(|it| it.on(&platform)).collect();
     let members = card("members", "Cluster members", members(status));
     // Balances the length of both columns.
     let many = status.peers.len() > 2;
@@ -74,7 +73,7 @@ pub(super) fn parts(
 }
 
 /// The health of the cluster in one sentence.
-fn first(status: &NodeStatus, found: &[Finding]) -> Markup {
+fn first(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
     let wrong = found
         .iter()
         .filter(|finding| finding.severity != Severity::Notice);
@@ -223,7 +222,7 @@ fn general(status: &NodeStatus) -> Markup {
     rows(all.into_iter().chain(store))
 }
 
-fn faults(found: &[Finding]) -> Markup {
+fn faults(found: &[Finding<String>]) -> Markup {
     html! {
         @if found.is_empty() {
             p { (badge(Mood::Good, "none")) "No problems detected." }
@@ -294,9 +293,14 @@ fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
 }
 
 /// The bridges, those with a problem first.
-fn bridges(status: &NodeStatus, found: &[Finding]) -> Markup {
+fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
     if status.bridges.is_empty() {
-        return html! { p { "No bridges are configured. Add one with " code { "xmpp callbridge add NAME" } ", or in spec.bridges on Kubernetes." } };
+        let none = managed::either(
+            "No bridges are configured. Add one with `xmpp callbridge add NAME`, or in \
+             spec.bridges on Kubernetes.",
+            "No bridges are configured. Add one in `spec.bridges`.",
+        );
+        return html! { p { (with_commands(&none)) } };
     }
     let mut bridges: Vec<(&BridgeStatus, bool)> = status
         .bridges
@@ -327,10 +331,10 @@ fn bridges(status: &NodeStatus, found: &[Finding]) -> Markup {
 }
 
 /// Whether a bridge was refused lately. An old refusal is no finding.
-fn is_refused(bridge: &BridgeStatus, found: &[Finding]) -> bool {
+fn is_refused(bridge: &BridgeStatus, found: &[Finding<String>]) -> bool {
     let object = format!("bridge {}", bridge.name);
     let faulty =
-        |finding: &Finding| finding.severity == Severity::Fault && finding.object == object;
+        |finding: &Finding<String>| finding.severity == Severity::Fault && finding.object == object;
     bridge.refusal.is_some() && found.iter().any(faulty)
 }
 

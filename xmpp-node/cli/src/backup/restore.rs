@@ -23,6 +23,7 @@ use super::secrets::OpenWith;
 use super::{Shown, Warning, blocking, chain, set};
 use crate::home::cluster_file::ClusterFile;
 use crate::home::node_file::NodeFile;
+use crate::managed;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, prompt};
 
@@ -92,16 +93,23 @@ impl RestoreCommand {
             ClusterFile::read_enabled(&home)?;
             has_own_ca = NodeFile::open_or_new(&home)?.has("cluster", "ca_dir");
         }
-        let next = crate::managed::advice(match has_own_ca {
-            true => "add the other hosts with `xmpp invite`",
-            false => "run `xmpp cluster join <address>` on the other nodes",
-        });
+        let next = managed::either(
+            match has_own_ca {
+                true => "add the other hosts with `xmpp invite`",
+                false => "run `xmpp cluster join <address>` on the other nodes",
+            },
+            "wait until the operator has added the other members",
+        );
         let (client, database) = (target.client()?, self.database()?);
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {
             return Err(Failure::refused(
                 "this node already has data, which is never overwritten",
-                "restore on an empty node; to empty this node, save its queued stanzas with `xmpp rescue <file>`, then run `xmpp reset`",
+                managed::either(
+                    "restore on an empty node; to empty this node, save its queued stanzas with \
+                     `xmpp rescue <file>`, then run `xmpp reset`",
+                    "restore into a new XmppCluster with spec.restoreFrom",
+                ),
             ));
         }
         let chosen = self.source.choose().await?;
@@ -149,7 +157,10 @@ impl RestoreCommand {
         if database.is_some() && into.is_none() {
             shown.warnings.push(Warning {
                 problem: "the backup has no store, so nothing was written to PostgreSQL".to_owned(),
-                fix: "to create the store there, run `xmpp store move postgresql`".to_owned(),
+                fix: managed::either(
+                    "to create the store there, run `xmpp store move postgresql`",
+                    "to create the store there, set spec.chat.postgresql of XmppCluster <cluster>",
+                ),
             });
         }
         shown.warnings.extend(ca.and_then(Outcome::warning));

@@ -8,7 +8,7 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::text::store_text;
 
 use super::options::is_off;
-use crate::managed::advice;
+use crate::managed;
 use crate::room;
 
 #[derive(Debug, Serialize)]
@@ -53,13 +53,16 @@ impl Shown {
         let missing = match is_off(&chat) {
             true => vec![format!(
                 "all chat services: {}",
-                advice("run `xmpp chat enable`")
+                managed::either(
+                    "run `xmpp chat enable`",
+                    "set spec.chat of XmppCluster <cluster>"
+                )
             )],
             false => {
                 let mut missing = missing(&chat, disabled_upload.as_ref(), status);
                 missing.extend(pending_erasures.lines().map(|it| format!("rooms: {it}")));
                 if rooms.is_empty() && pending_erasures.is_empty() {
-                    missing.push(format!("rooms: {}", advice(room::SERVE)));
+                    missing.push(format!("rooms: {}", room::serve_advice()));
                 }
                 missing
             }
@@ -130,27 +133,30 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
         "browsers"
     };
     let files = match disabled_upload.is_some_and(|it| !it.url.is_empty()) {
-        true => "run `xmpp chat enable --with upload` to enable uploads with the previous settings",
-        false => "run `xmpp chat enable --upload-url URL` with the public URL of the HTTPS port",
+        true => managed::either(
+            "run `xmpp chat enable --with upload` to enable uploads with the previous settings",
+            "set spec.chat.upload.enabled of XmppCluster <cluster> to true",
+        ),
+        false => managed::either(
+            "run `xmpp chat enable --upload-url URL` with the public URL of the HTTPS port",
+            "set spec.chat.upload.url of XmppCluster <cluster> to the public URL of the HTTPS \
+             port, and check that spec.chat.upload.enabled is not false",
+        ),
     };
-    let clients = "set clients.listen in node.toml, and restart the node";
-    let https = "run `xmpp chat listen` on every member, and restart each";
+    let clients = managed::either(
+        "set clients.listen in node.toml, and restart the node",
+        "set spec.clients.enabled of XmppCluster <cluster> to true",
+    );
+    let https = managed::either(
+        "run `xmpp chat listen` on every member, and restart each",
+        "set spec.clients.webSocket.enabled of XmppCluster <cluster> to true",
+    );
     [
-        (!has_clients && !has_http).then(|| {
-            format!(
-                "a client port on {name} is not configured: {}",
-                advice(clients)
-            )
-        }),
-        (!has_http).then(|| {
-            format!(
-                "the HTTPS port for {who} on {name} is not configured: {}",
-                advice(https)
-            )
-        }),
-        chat.upload
-            .is_none()
-            .then(|| format!("files: {}", advice(files))),
+        (!has_clients && !has_http)
+            .then(|| format!("a client port on {name} is not configured: {clients}")),
+        (!has_http)
+            .then(|| format!("the HTTPS port for {who} on {name} is not configured: {https}")),
+        chat.upload.is_none().then(|| format!("files: {files}")),
     ]
     .into_iter()
     .flatten()

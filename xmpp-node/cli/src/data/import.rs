@@ -22,6 +22,7 @@ use super::report::{
     ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, doubts_text, steps_text,
 };
 use super::with_progress;
+use crate::managed;
 use crate::{Answer, Failure, Output, confirm, prompt};
 
 #[derive(Debug, Args)]
@@ -101,9 +102,7 @@ impl ImportArguments {
         steps.extend(missing_services(client, &totals.found).await?);
         let limits = client.request(call::ShowLimits {}).await?;
         steps.extend(missing_size(&totals, &limits, size));
-        for step in &mut steps {
-            step.fix = crate::managed::advice(&step.fix);
-        }
+
         let doubts = previous
             .as_ref()
             .filter(|_| !self.yes)
@@ -287,17 +286,30 @@ async fn missing_domains(
             DomainKind::Rooms if page.rooms.services.iter().any(|it| it.domain == domain) => {
                 continue;
             }
-            DomainKind::Users => format!("xmpp domain add {domain}"),
-            DomainKind::Rooms if std::mem::replace(&mut has_default, true) => {
-                format!("xmpp room service add {domain}")
-            }
-            DomainKind::Rooms => format!("xmpp room serve {domain}"),
+            DomainKind::Users => managed::either(
+                format!("xmpp domain add {domain}"),
+                format!("add {domain} to spec.domains of XmppCluster <cluster>"),
+            ),
+            DomainKind::Rooms if std::mem::replace(&mut has_default, true) => managed::either(
+                format!("xmpp room service add {domain}"),
+                format!("add {domain} to spec.roomServices of XmppCluster <cluster>"),
+            ),
+            DomainKind::Rooms => managed::either(
+                format!("xmpp room serve {domain}"),
+                format!(
+                    "set spec.rooms of XmppCluster <cluster> to {{enabled: true, domain: \
+                     {domain}}}"
+                ),
+            ),
         };
         let how = match kind {
-            DomainKind::Users => {
-                " with its SRV records; also pass --certificate-file and --key-file, unless the nodes' certificate is valid for that domain"
-            }
-            DomainKind::Rooms => "",
+            DomainKind::Users => managed::either(
+                " with its SRV records; also pass --certificate-file and --key-file, unless the \
+                 nodes' certificate is valid for that domain",
+                " with its SRV records; also set tls.secretRef in its entry, unless the members' \
+                 certificate is valid for that domain",
+            ),
+            DomainKind::Rooms => String::new(),
         };
         steps.push(Step {
             why: format!(
@@ -327,7 +339,10 @@ async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<
     );
     Ok((!lacking.is_empty()).then(|| Step {
         why,
-        fix: "xmpp chat enable --with archive --with pep".to_owned(),
+        fix: managed::either(
+            "xmpp chat enable --with archive --with pep",
+            "set spec.chat.archive and spec.chat.pep of XmppCluster <cluster> to true",
+        ),
     }))
 }
 
@@ -367,7 +382,10 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
             "The import would result in {users} users, but the cluster is sized for {}",
             old.users()
         ),
-        fix: format!("xmpp cluster limits --expected-users {expected}"),
+        fix: managed::either(
+            format!("xmpp cluster limits --expected-users {expected}"),
+            format!("set spec.expectedUsers of XmppCluster <cluster> to {expected}"),
+        ),
     };
     [first].into_iter().chain(remaining).collect()
 }
@@ -383,24 +401,24 @@ fn missing_space(
     });
     if let Some((free, most)) = user_space.filter(|it| it.0 < totals.new_users) {
         let needed = most - free + totals.new_users;
+        let wanted = (needed + needed / 4).min(1_000_000);
         steps.push(Step {
             why: format!(
                 "The import would result in {needed} users, but the limit clients.users is {most}"
             ),
-            fix: format!(
-                "set clients.users to {} in node.toml on every node, and restart the nodes",
-                (needed + needed / 4).min(1_000_000)
+            fix: managed::either(
+                format!(
+                    "set clients.users to {wanted} in node.toml on every node, and restart the \
+                     nodes"
+                ),
+                format!("set spec.config.clients.users of XmppCluster <cluster> to {wanted}"),
             ),
         });
     }
     for (name, added) in &totals.budgets {
-        let (needed, limit, option) = match limits.budgets.get(name) {
-            Some(budget) => (
-                budget.used + added,
-                budget.limit,
-                format!("--budget {name}="),
-            ),
-            None => (*added, limits.state_bytes, "--state-bytes ".to_owned()),
+        let (needed, limit) = match limits.budgets.get(name) {
+            Some(budget) => (budget.used + added, budget.limit),
+            None => (*added, limits.state_bytes),
         };
         if needed > limit {
             let why = format!(
@@ -408,10 +426,21 @@ fn missing_space(
                 needed.div_ceil(1 << 20),
                 limit >> 20
             );
-            steps.push(Step {
-                why,
-                fix: format!("xmpp cluster limits {option}{}MiB", raised(needed)),
-            });
+            let mib = raised(needed);
+            let fix = match limits.budgets.contains_key(name) {
+                true => managed::either(
+                    format!("xmpp cluster limits --budget {name}={mib}MiB"),
+                    format!("set spec.limits.budgets.{name} of XmppCluster <cluster> to {mib}Mi"),
+                ),
+                false => managed::either(
+                    format!("xmpp cluster limits --state-bytes {mib}MiB"),
+                    format!(
+                        "set spec.config.limits.state_bytes of XmppCluster <cluster> to {}",
+                        mib << 20
+                    ),
+                ),
+            };
+            steps.push(Step { why, fix });
         }
     }
     steps

@@ -6,6 +6,7 @@ use serde::Serialize;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::transfer::Record;
 
+use crate::managed;
 use crate::terminal::inline;
 
 /// The most domains that are told apart for one kind, and those that the text shows.
@@ -63,7 +64,9 @@ impl OtherServers {
         match lines.collect::<String>() {
             lines if lines.is_empty() => lines,
             lines => format!(
-                "\nAt other servers, which this cluster reaches only with federation (`xmpp federation enable`):\n{lines}"
+                "\nAt other servers, which this cluster reaches only with federation \
+                 ({}):\n{lines}",
+                managed::either("`xmpp federation enable`", "spec.federation")
             ),
         }
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use xmpp_doctor::kubernetes::on_kubernetes;
-use xmpp_doctor::{Finding, Severity};
+use xmpp_doctor::{Finding, Platform, Severity};
 use xmpp_node_api::admin::{
     FederationLinks, FederationMember, FederationMode, FederationPolicy, FederationState,
     SpamReport,
@@ -21,7 +20,7 @@ pub(super) struct Shown {
     #[serde(flatten)]
     state: FederationState,
     /// The problems that the members report.
-    todo: Vec<Finding>,
+    todo: Vec<Finding<String>>,
     /// The DNS records, after a change that may need new ones.
     #[serde(flatten)]
     records: Option<Records>,
@@ -40,7 +39,7 @@ pub(super) fn is_in_effect(state: &FederationState, member: &FederationMember) -
 
 impl Shown {
     pub(super) fn new(state: FederationState, records: Option<Records>) -> Self {
-        let mut todo: Vec<Finding> = Vec::new();
+        let mut todo: Vec<Finding<String>> = Vec::new();
         for member in &state.members {
             let found = member.status.iter();
             for it in found.flat_map(|it| {
@@ -50,7 +49,7 @@ impl Shown {
                     .iter()
                     .any(|known| (&known.code, &known.object) == (&it.code, &it.object))
                 {
-                    todo.push(advised(it));
+                    todo.push(it.on(&Platform::current()));
                 }
             }
         }
@@ -94,7 +93,10 @@ impl Shown {
         if !is_on {
             row(
                 "Federation",
-                managed::advice("disabled; to enable it, run `xmpp federation enable`"),
+                managed::either(
+                    "disabled; to enable it, run `xmpp federation enable`",
+                    "disabled; to enable it, set spec.federation of XmppCluster <cluster>",
+                ),
             );
         }
         for (name, it) in &settings.domains {
@@ -193,13 +195,6 @@ impl Shown {
     }
 }
 
-fn advised(finding: Finding) -> Finding {
-    match managed::name() {
-        Some(name) => on_kubernetes(finding, &name),
-        None => finding,
-    }
-}
-
 fn policy(policy: &FederationPolicy) -> String {
     let mut text = match policy.mode {
         FederationMode::Off => return "off".to_owned(),
@@ -287,7 +282,7 @@ pub(super) fn links(all: &FederationLinks) -> String {
 }
 
 pub(super) fn trial(finding: &Finding) -> String {
-    let finding = advised(finding.clone());
+    let finding = finding.clone().on(&Platform::current());
     let steps: String = finding
         .evidence
         .iter()

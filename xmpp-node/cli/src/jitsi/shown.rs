@@ -8,6 +8,7 @@ use xmpp_node_api::admin::{Conference, JitsiDetails, JitsiStatus, Participant, V
 use xmpp_node_client::nearest::instead;
 
 use super::enabled;
+use crate::managed;
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output};
 
@@ -88,7 +89,10 @@ fn set_up(details: &JitsiDetails) -> Result<&JitsiStatus, Failure> {
     details.status.as_ref().ok_or_else(|| {
         Failure::refused(
             "Jitsi Meet is not set up",
-            "xmpp jitsi setup --env <Jitsi's .env>",
+            managed::either(
+                "xmpp jitsi setup --env <Jitsi's .env>",
+                "set spec.jitsi of XmppCluster <cluster>",
+            ),
         )
     })
 }

@@ -103,7 +103,7 @@ impl ServiceCommand {
                     crate::status::require_cluster(&client.status().await?)?;
                     text = format!(
                         "No room service exists. To add one, {}\n",
-                        managed::advice(super::SERVE)
+                        super::serve_advice()
                     );
                 }
                 return Answer::of(output, all, || text);
@@ -116,7 +116,10 @@ impl ServiceCommand {
                 let domain = &rules.domain;
                 return Err(Failure::refused(
                     format!("room service {domain} already exists"),
-                    format!("change it with `xmpp room service set {domain}`"),
+                    managed::either(
+                        format!("change it with `xmpp room service set {domain}`"),
+                        "change it in spec.rooms or spec.roomServices of XmppCluster <cluster>",
+                    ),
                 ));
             }
             Self::Add(rules) => {
@@ -190,7 +193,10 @@ pub(crate) async fn pending_erasures(client: &AdminClient) -> Result<String, Fai
             text += &format!(
                 "{domain} is disabled and will be erased at {}. To restore it, {}\n",
                 pending.due.shown(),
-                managed::advice(&format!("run `xmpp erasure cancel {}`", pending.target))
+                managed::either(
+                    format!("run `xmpp erasure cancel {}`", pending.target),
+                    "revert the change to XmppCluster <cluster>"
+                )
             );
         }
     }

@@ -10,6 +10,7 @@ use super::clocks;
 use crate::code::Code;
 use crate::facts::{Certificate, Distrust, Facts, KeyFiles, Port, Reach, Service};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::status::{DAY_MS, EXPIRES_SOON_MS};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
@@ -20,12 +21,17 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found
 }
 
+/// Where a new certificate belongs on Kubernetes.
+const INTO_SECRET: &str = "into the Secret that spec.tls.secretRef of XmppCluster <cluster> \
+    names; if the operator or cert-manager issues the certificate, check that it is running \
+    instead";
+
 /// The place of a certificate.
 struct Place<'a> {
     object: String,
     seen: String,
     /// Where the new certificate belongs.
-    renewed: String,
+    renewed: Fix,
     chain_file: Option<&'a str>,
     name: &'a str,
 }
@@ -44,7 +50,10 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         "the configuration is invalid, so the node cannot start with it",
     );
     let lines = faults.iter().map(Fault::to_string);
-    let check = format!("correct these keys, then run `xmpp-node --config {path} --check`");
+    let check = Fix::either(
+        format!("correct these keys, then run `xmpp-node --config {path} --check`"),
+        "correct these keys in spec.config of XmppCluster <cluster>",
+    );
     vec![finding.all_seen(lines).mended_by(check)]
 }
 
@@ -54,9 +63,12 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
         let object = format!("file {path}");
         let what = format!("the {} certificate cannot be used", files.section);
         let finding = Finding::new(Code::CertificateUnreadable, Severity::Fault, object, what);
-        finding.seen(reason).mended_by(format!(
-            "put a PEM certificate into {certificate} and its key into {}",
-            files.key_file
+        finding.seen(reason).mended_by(Fix::either(
+            format!(
+                "put a PEM certificate into {certificate} and its key into {}",
+                files.key_file
+            ),
+            format!("put a PEM certificate and its key {INTO_SECRET}"),
         ))
     };
     let skipped = |(path, reason): &(String, String)| {
@@ -80,19 +92,40 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
                 format!("file {}", files.key_file),
                 format!("the private key does not match the certificate in {certificate}"),
             )
-            .seen(format!("{}.certificate is {certificate}, {}.key is {}", files.section, files.section, files.key_file))
-            .mended_by(format!(
-                "put the matching private key into {}, or request a certificate for this key: openssl req -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
-                files.key_file,
-                files.key_file,
-                files.name,
-                alternative(&files.name)
+            .seen(format!(
+                "{}.certificate is {certificate}, {}.key is {}",
+                files.section, files.section, files.key_file
+            ))
+            .mended_by(Fix::either(
+                format!(
+                    "put the matching private key into {}, or request a certificate for this key: \
+                     openssl req -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
+                    files.key_file,
+                    files.key_file,
+                    files.name,
+                    alternative(&files.name)
+                ),
+                format!("put a certificate and its matching private key {INTO_SECRET}"),
             )),
         ),
         Err(reason) if reason.ends_with(MISPLACED) => found.push(
-            Finding::new(Code::ChainOrder, Severity::Fault, format!("file {certificate}"), "the node's certificate is not the first one in the file")
-                .seen(reason)
-                .mended_by(format!("reorder {certificate}: put the node's certificate first, and follow each certificate with its issuer")),
+            Finding::new(
+                Code::ChainOrder,
+                Severity::Fault,
+                format!("file {certificate}"),
+                "the node's certificate is not the first one in the file",
+            )
+            .seen(reason)
+            .mended_by(
+                Fix::either(
+                    format!("reorder {certificate}"),
+                    "reorder tls.crt in the Secret that spec.tls.secretRef names",
+                )
+                .and(
+                    ": put the node's certificate first, and follow each certificate with its \
+                     issuer",
+                ),
+            ),
         ),
         Err(reason) => found.push(unreadable(&files.key_file, reason)),
     }
@@ -106,8 +139,12 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
     let place = Place {
         object: format!("file {certificate}"),
         seen: format!("{certificate}, set in {}.certificate", files.section),
-        renewed: format!(
-            "into {certificate}; the node loads it within ten seconds, or immediately after `xmpp reload`"
+        renewed: Fix::either(
+            format!(
+                "into {certificate}; the node loads it within ten seconds, or immediately after \
+                 `xmpp reload`"
+            ),
+            INTO_SECRET,
         ),
         chain_file: files.chain_file.as_deref(),
         name: if files.pinned { "" } else { &files.name },
@@ -169,7 +206,10 @@ fn of_port(
     let place = Place {
         object: format!("certificate {}", leaf.shown()),
         seen: format!("seen at {}{of}, for {}", port.address, port.service.shown()),
-        renewed: format!("into the files of the node{of}, then run `xmpp reload`"),
+        renewed: Fix::either(
+            format!("into the files of the node{of}, then run `xmpp reload`"),
+            INTO_SECRET,
+        ),
         chain_file: None,
         name,
     };
@@ -210,7 +250,6 @@ fn of_chain(
 }
 
 fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option<Finding> {
-    let renewed = &place.renewed;
     let dates = format!(
         "{} is valid from {} to {}; the time on this machine is {}",
         certificate.shown(),
@@ -228,9 +267,14 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
                 certificate.subject
             ),
         );
-        return Some(finding.seen(dates).seen(&*place.seen).mended_by(format!(
-            "if a clock is wrong, synchronize it (`timedatectl set-ntp true`); otherwise put a currently valid certificate {renewed}"
-        )));
+        return Some(
+            finding.seen(dates).seen(&*place.seen).mended_by(
+                Fix::new("if a clock is wrong, synchronize it")
+                    .and(Fix::either(" (`timedatectl set-ntp true`)", " with NTP"))
+                    .then("otherwise put a currently valid certificate ")
+                    .and(place.renewed.clone()),
+            ),
+        );
     }
     let left = certificate
         .not_after
@@ -253,7 +297,7 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
     let mut finding = finding
         .seen(dates)
         .seen(&*place.seen)
-        .mended_by(format!("put a renewed certificate {renewed}"));
+        .mended_by(Fix::new("put a renewed certificate ").and(place.renewed.clone()));
     finding.since = (left == 0).then_some(certificate.not_after);
     Some(finding)
 }
@@ -273,11 +317,13 @@ fn name(place: &Place<'_>, leaf: &Certificate) -> Option<Finding> {
         finding
             .seen(format!("{} is valid for {names}", leaf.shown()))
             .seen(&*place.seen)
-            .mended_by(format!(
-                "put a certificate with the name {} {}",
-                alternative(name),
-                place.renewed
-            )),
+            .mended_by(
+                Fix::new(format!(
+                    "put a certificate with the name {} ",
+                    alternative(name)
+                ))
+                .and(place.renewed.clone()),
+            ),
     )
 }
 
@@ -301,18 +347,16 @@ fn self_signed(
         ),
         Some(Ok(())) | None => (
             Severity::Warning,
-            "the certificate is self-signed, so every peer needs a copy of it, and a new copy after each renewal",
+            "the certificate is self-signed, so every peer needs a copy of it, and a new copy \
+             after each renewal",
         ),
     };
     let finding = Finding::new(Code::SelfSigned, severity, &*place.object, what);
     Some(
-        finding
-            .seen(leaf.shown())
-            .seen(&*place.seen)
-            .mended_by(format!(
-                "get a certificate from a CA that your peers trust, and put it {}",
-                place.renewed
-            )),
+        finding.seen(leaf.shown()).seen(&*place.seen).mended_by(
+            Fix::new("get a certificate from a CA that your peers trust, and put it ")
+                .and(place.renewed.clone()),
+        ),
     )
 }
 
@@ -335,11 +379,13 @@ fn order(place: &Place<'_>, chain: &[Certificate]) -> Option<Finding> {
         finding
             .all_seen(chain.iter().enumerate().map(line))
             .seen(&*place.seen)
-            .mended_by(format!(
-                "include only these certificates, in this order: {}; {}",
-                right.join(" | "),
-                place.renewed
-            )),
+            .mended_by(
+                Fix::new(format!(
+                    "include only these certificates, in this order: {}",
+                    right.join(" | ")
+                ))
+                .then(place.renewed.clone()),
+            ),
     )
 }
 
@@ -372,15 +418,29 @@ fn distrust(
                 Severity::Fault,
                 &*place.object,
                 format!(
-                    "the certificate chain is incomplete: the certificate of {issuer} is neither in the chain nor among the trusted CAs"
+                    "the certificate chain is incomplete: the certificate of {issuer} is neither \
+                     in the chain nor among the trusted CAs"
                 ),
             );
             let file = place
                 .chain_file
                 .unwrap_or("the file set in `component.chain`");
-            Some(evidence(finding).mended_by(format!(
-                "append the certificate of {issuer} to {file}, so that each certificate is followed by its issuer, then run `xmpp reload`; if the missing issuer is a root CA, add it to the trusted CAs instead"
-            )))
+            Some(
+                evidence(finding).mended_by(
+                    Fix::new(format!("append the certificate of {issuer} to "))
+                        .and(Fix::either(
+                            format!(
+                                "{file}, so that each certificate is followed by its issuer, then \
+                                 run `xmpp reload`"
+                            ),
+                            "tls.crt in the Secret that spec.tls.secretRef names, so that each \
+                             certificate is followed by its issuer",
+                        ))
+                        .then(
+                            "if the missing issuer is a root CA, add it to the trusted CAs instead",
+                        ),
+                ),
+            )
         }
         Some(Err(Distrust::UnknownIssuer)) => {
             let finding = Finding::new(
@@ -390,7 +450,8 @@ fn distrust(
                 format!("the chain ends at {}, which is not trusted", last.subject),
             );
             Some(evidence(finding).mended_by(format!(
-                "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use a certificate from a CA that they already trust",
+                "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use \
+                 a certificate from a CA that they already trust",
                 last.subject
             )))
         }
@@ -403,7 +464,7 @@ fn distrust(
             );
             Some(
                 evidence(finding.seen(reason))
-                    .mended_by(format!("put a reissued certificate {}", place.renewed)),
+                    .mended_by(Fix::new("put a reissued certificate ").and(place.renewed.clone())),
             )
         }
     }

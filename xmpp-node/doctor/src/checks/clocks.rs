@@ -6,6 +6,7 @@ use xmpp_node_api::time::Timestamp;
 use crate::code::Code;
 use crate::facts::{Facts, Node};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 /// The largest accepted difference. Clocks with NTP differ by milliseconds.
 const SKEW_MS: u64 = 2_000;
@@ -70,12 +71,14 @@ fn strangers(facts: &Facts) -> Vec<Finding> {
     let seen = strangers.iter().filter_map(|node| node.said.as_ref().err());
     let finding = |object: &str, whose: &str| {
         let what = format!(
-            "the nodes reject each other's certificates as expired or not yet valid: either the clock of \
-             {whose} is wrong, or a peer certificate has expired"
+            "the nodes reject each other's certificates as expired or not yet valid: either the \
+             clock of {whose} is wrong, or a peer certificate has expired"
         );
-        Finding::new(Code::ClockSkew, Severity::Warning, object, what).mended_by(format!(
-            "compare `date -u` on the nodes; to synchronize the clock, run `timedatectl set-ntp true` on {whose}"
-        ))
+        Finding::new(Code::ClockSkew, Severity::Warning, object, what).mended_by(
+            Fix::new("compare `date -u` on the nodes")
+                .then("to synchronize the clock, ")
+                .and(synchronize(whose)),
+        )
     };
     // Several clocks rarely fail at once, so this machine's is wrong.
     if strangers.len() > 1 {
@@ -115,16 +118,16 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
             Severity::Fault,
             early_seen,
             format!(
-                "the clock of this machine is behind: it shows {now}, which is before several certificates \
-                 were issued"
+                "the clock of this machine is behind: it shows {now}, which is before several \
+                 certificates were issued"
             ),
         ),
         (_, 2..) => (
             Severity::Notice,
             over_seen,
             format!(
-                "several certificates appear to have expired: the clock of this machine, which shows {now}, \
-                 may be wrong"
+                "several certificates appear to have expired: the clock of this machine, which \
+                 shows {now}, may be wrong"
             ),
         ),
         _ => return,
@@ -133,9 +136,16 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
         found.retain(|finding| !early(finding));
     }
     let finding = Finding::new(Code::ClockSkew, severity, "this machine", what);
-    found.push(finding.all_seen(seen).mended_by(
-        "compare `date -u` with another machine; if this machine's clock is wrong, run `timedatectl set-ntp true`",
-    ));
+    found.push(
+        finding.all_seen(seen).mended_by(
+            Fix::new("compare `date -u` with another machine")
+                .then("if this machine's clock is wrong, ")
+                .and(Fix::either(
+                    "run `timedatectl set-ntp true`",
+                    "enable NTP on the Kubernetes node of this pod",
+                )),
+        ),
+    );
 }
 
 /// Whether a TLS error of either side complains about dates.
@@ -159,9 +169,14 @@ fn finding(object: &str, whose: &str, off: i64, by: &str, clocks: &[Clock<'_>]) 
     });
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)
         .all_seen(seen)
-        .mended_by(format!(
-            "run `timedatectl set-ntp true` on {whose}; certificate checks and timestamps depend on the clock"
-        ))
+        .mended_by(synchronize(whose).then("certificate checks and timestamps depend on the clock"))
+}
+
+fn synchronize(whose: &str) -> Fix {
+    Fix::either(
+        format!("run `timedatectl set-ntp true` on {whose}"),
+        format!("enable NTP on the Kubernetes node of {whose}"),
+    )
 }
 
 fn clocks(facts: &Facts) -> Vec<Clock<'_>> {

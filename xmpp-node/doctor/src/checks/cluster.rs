@@ -9,8 +9,10 @@ use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus,
 use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::status::divergence::replacement;
 use crate::status::{reached_again, reason, without_link};
+use crate::steps::{PLAN, replace_volume, rescue_pod};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let all: Vec<&NodeStatus> = facts.statuses().collect();
@@ -31,7 +33,10 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         ]
         .map(Code::text);
         for finding in found.iter_mut().filter(|it| changes.contains(&&*it.code)) {
-            finding.fix = "first restore the quorum (see the finding `quorum_lost`), then run `xmpp doctor` again".to_owned();
+            finding.fix = Fix::new(
+                "first restore the quorum (see the finding `quorum_lost`), then run `xmpp doctor` \
+                 again",
+            );
         }
     }
     found.extend(releases::skew(&all));
@@ -99,9 +104,16 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
                 });
                 finding.mended_by(match known {
                     Some((status, peer)) => reached_again(peer, status),
-                    None => format!(
-                        "open TCP port {} between {one} and {two} in both directions",
-                        address.port()
+                    None => Fix::either(
+                        format!(
+                            "open TCP port {} between {one} and {two} in both directions",
+                            address.port()
+                        ),
+                        format!(
+                            "check the network between the Kubernetes nodes of {one} and {two}, \
+                             and that no NetworkPolicy blocks TCP port {}",
+                            address.port()
+                        ),
                     ),
                 })
             }
@@ -140,10 +152,11 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
             let what = format!("two members have the {key}");
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
-            finding.all_seen(members).mended_by(
-                "give each node a unique name and peer.advertise; to remove an obsolete member, run `xmpp rescue \
-                 <file>` on that member, then `xmpp cluster remove <name>`",
-            )
+            finding.all_seen(members).mended_by(Fix::either(
+                "give each node a unique name and peer.advertise; to remove an obsolete member, \
+                 run `xmpp rescue <file>` on that member, then `xmpp cluster remove <name>`",
+                format!("the operator removes an obsolete member: {PLAN}"),
+            ))
         })
         .collect()
 }
@@ -162,22 +175,48 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
             let name = &peer.name;
             if peer.caught_up == Some(true) {
                 let what = format!("{name} has caught up with the Raft log but is not a voter");
-                let finding = Finding::new(Code::LearnerIdle, Severity::Warning, format!("node {name}"), what);
+                let finding = Finding::new(
+                    Code::LearnerIdle,
+                    Severity::Warning,
+                    format!("node {name}"),
+                    what,
+                );
                 return finding
-                    .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
-                    .mended_by(format!("on {name}: xmpp cluster join {}", status.address));
+                    .seen(format!(
+                        "{}: {name} is a learner at {}",
+                        status.name, peer.address
+                    ))
+                    .mended_by(Fix::either(
+                        format!("on {name}: xmpp cluster join {}", status.address),
+                        PLAN,
+                    ));
             }
-            let what = format!("{name} has been receiving the Raft log since {} and has not caught up", peer.since.shown());
+            let what = format!(
+                "{name} has been receiving the Raft log since {} and has not caught up",
+                peer.since.shown()
+            );
             let object = format!("node {name}");
             let finding = Finding::new(Code::LearnerBehind, Severity::Warning, object, what);
             finding
-                .seen(format!("{}: {name} is a learner at {}", status.name, peer.address))
-                .mended_by(format!(
-                    "check the log, disk and network of {name}, which must replicate entries faster than the cluster \
-                     writes them; to start over, run `xmpp rescue <file>` on that node, then `xmpp cluster remove \
-                     {name}`, and finally `xmpp cluster join {}` on that node",
-                    status.address
+                .seen(format!(
+                    "{}: {name} is a learner at {}",
+                    status.name, peer.address
                 ))
+                .mended_by(
+                    Fix::new(format!(
+                        "check the log, disk and network of {name}, which must replicate entries \
+                         faster than the cluster writes them"
+                    ))
+                    .then("to start over, run ")
+                    .and(Fix::either(
+                        format!(
+                            "`xmpp rescue <file>` on that node, then `xmpp cluster remove {name}`, \
+                             and finally `xmpp cluster join {}` on that node",
+                            status.address
+                        ),
+                        format!("{}, then {}", rescue_pod(name), replace_volume(name)),
+                    )),
+                )
         })
         .collect()
 }
@@ -234,8 +273,11 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 let names: Vec<String> = member.peers.iter().map(shown).collect();
                 format!("{} lists {}", member.name, names.join(", "))
             }));
-            finding.all_seen(lines).mended_by(format!(
-                "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
+            finding.all_seen(lines).mended_by(Fix::either(
+                format!(
+                    "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
+                ),
+                PLAN,
             ))
         })
         .collect()
@@ -287,15 +329,26 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
         Severity::Fault,
         format!("domain {domain}"),
         format!(
-            "{} clusters serve {domain}: users and bridges on different clusters cannot reach each other",
+            "{} clusters serve {domain}: users and bridges on different clusters cannot reach each \
+             other",
             clusters.len()
         ),
     );
-    Some(finding.all_seen(clusters.iter().map(line)).mended_by(
-        "choose one cluster and remove the DNS records of the others; to move a node to the chosen cluster, \
-         run `xmpp rescue <file>` and `xmpp reset` on it, configure it again, and run `xmpp cluster join <a \
-         member>`",
-    ))
+    Some(
+        finding.all_seen(clusters.iter().map(line)).mended_by(
+            Fix::new("choose one cluster and remove the DNS records of the others")
+                .then("to move a node to the chosen cluster, ")
+                .and(Fix::either(
+                    "run `xmpp rescue <file>` and `xmpp reset` on it, configure it again, and run \
+                     `xmpp cluster join <a member>`",
+                    format!(
+                        "run {}, then {}; {PLAN}",
+                        rescue_pod("<pod>"),
+                        replace_volume("<pod>")
+                    ),
+                )),
+        ),
+    )
 }
 
 fn size(all: &[&NodeStatus]) -> Option<Finding> {
@@ -330,9 +383,13 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
                 "{}: a quorum requires {} votes",
                 status.name, status.votes_needed
             ))
-            .mended_by(format!(
-                "add nodes until there are 3, 5 or 7; on each new node, run `xmpp cluster join {}`",
-                status.address
+            .mended_by(Fix::either(
+                format!(
+                    "add nodes until there are 3, 5 or 7; on each new node, run `xmpp cluster join \
+                     {}`",
+                    status.address
+                ),
+                "set spec.replicas of XmppCluster <cluster> to 3, 5 or 7",
             )),
     )
 }
@@ -365,30 +422,33 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
         same.count()
     };
     let most = nodes.iter().find(|node| 2 * same(node) > nodes.len());
-    let mut fixes =
-        vec!["report this as a bug, and attach the `xmpp support-bundle` of each node".to_owned()];
-    match most {
+    let report = Fix::new("report this as a bug, and attach the ").and(Fix::either(
+        "`xmpp support-bundle` of each node",
+        "archive from `kubectl xmpp report <cluster>`",
+    ));
+    let fix = match most {
         // The states may differ by rule, and the odd node may be the first one that was upgraded.
-        _ if nodes.iter().any(|node| node.version != first.version) => fixes.push(
-            "do not remove a node: the nodes run different releases; upgrade all of them to the same \
-             release, and check again"
-                .to_owned(),
+        _ if nodes.iter().any(|node| node.version != first.version) => report.below(
+            "do not remove a node: the nodes run different releases; upgrade all of them to the \
+             same release, and check again",
         ),
         Some(most) => {
             let wrong = nodes.iter().filter(|node| digest(node) != digest(most));
             let address = most.address.to_string();
-            fixes.extend(wrong.map(|node| replacement(&node.name, &address)));
+            wrong
+                .map(|node| replacement(&node.name, &address))
+                .fold(report, Fix::below)
         }
-        None => fixes.push(format!(
-            "query more members to find out which one differs, then replace it: {}",
-            replacement("<name>", "<a member>")
-        )),
-    }
+        None => report
+            .below("query more members to find out which one differs, then replace it: ")
+            .and(replacement("<name>", "<a member>")),
+    };
+
     let what = format!("nodes that applied the same log entries have different {what}");
     let line = |node: &&NodeStatus| format!("{}: {} at {}", node.name, digest(node), node.applied);
     let finding = Finding::new(code, Severity::Fault, cluster(first), what);
     let finding = finding.all_seen(nodes.iter().map(line));
-    Some(finding.mended_by(fixes.join("\n")))
+    Some(finding.mended_by(fix))
 }
 
 /// The longest time that a learner may need; a snapshot of the largest state takes some seconds.

@@ -6,6 +6,7 @@ use super::zone;
 use crate::code::Code;
 use crate::facts::{Facts, Found, Host, Lookup, Reach, Resolver, Service, Srv};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::observe::{addresses, records, targets};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
@@ -76,7 +77,8 @@ fn unanswered(resolver: &Resolver) -> Option<Finding> {
         what,
     );
     Some(finding.all_seen(failed).mended_by(
-        "start the DNS server, or allow UDP and TCP traffic to it; to query another server, use --dns IP:PORT",
+        "start the DNS server, or allow UDP and TCP traffic to it; to query another server, use \
+         --dns IP:PORT",
     ))
 }
 
@@ -130,21 +132,24 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
     };
     let severity = severity(facts, service);
     let what = format!(
-        "No DNS A or AAAA records for {right}: the SRV record is at {wrong}, which is the wrong name for {}",
+        "No DNS A or AAAA records for {right}: the SRV record is at {wrong}, which is the wrong \
+         name for {}",
         service.shown()
     );
     // The port of another service would be wrong in this record too.
     let foreign = wrong.starts_with("_xmpp-server.");
-    let fix: Vec<String> = match foreign {
-        true => vec![zone::wanted(facts, service)],
-        false => misspelt
-            .iter()
-            .map(|(_, record)| zone::mended(&right, record))
-            .collect(),
+    let fix = match foreign {
+        true => zone::wanted(facts, service),
+        false => {
+            let mended = misspelt
+                .iter()
+                .map(|(_, record)| zone::mended(&right, record));
+            zone::publish(mended.collect::<Vec<_>>().join("\n"))
+        }
     };
     let finding = Finding::new(Code::SrvWrongLabel, severity, object(&right), what)
         .all_seen(misspelt.iter().map(|(at, record)| zone::seen(at, record)))
-        .mended_by(fix.join("\n"));
+        .mended_by(fix);
     vec![finding]
 }
 
@@ -179,7 +184,8 @@ fn no_service(facts: &Facts, service: Service, all: &[Srv]) -> Vec<Finding> {
     let what = match alone {
         true => format!("the SRV record at {right} marks the service as unavailable"),
         false => format!(
-            "one SRV record at {right} marks the service as unavailable, but others point to servers"
+            "one SRV record at {right} marks the service as unavailable, but others point to \
+             servers"
         ),
     };
     let seen = all.iter().filter(|record| record.target.is_empty());
@@ -195,7 +201,7 @@ fn no_service(facts: &Facts, service: Service, all: &[Srv]) -> Vec<Finding> {
     });
     let fix = match others.is_empty() {
         true => zone::wanted(facts, service),
-        false => "remove the record with the target `.`".to_owned(),
+        false => Fix::new("remove the record with the target `.`"),
     };
     let severity = if alone {
         severity(facts, service)
@@ -278,8 +284,9 @@ fn no_address(
                 ..record.clone()
             };
             (
-                ": the target has no trailing dot in the zone file, so the domain was appended to it",
-                zone::mended(&right, &mended),
+                ": the target has no trailing dot in the zone file, so the domain was appended to \
+                 it",
+                zone::mended(&right, &mended).into(),
             )
         }
         (None, Some(_)) => (
@@ -290,7 +297,7 @@ fn no_address(
             let targets = targets(facts);
             let known = targets.iter().find(|target| target.host == *name);
             let known = known.and_then(|target| target.ip);
-            ("", zone::address(name, known.as_slice()))
+            ("", zone::address(name, known.as_slice()).into())
         }
     };
     let what = format!("No DNS A or AAAA records for {name}{hint}");
@@ -344,7 +351,7 @@ fn wrong_port(facts: &Facts, service: Service, record: &Srv) -> Option<Finding> 
         finding
             .seen(zone::seen(&right, record))
             .all_seen(evidence)
-            .mended_by(zone::mended(&right, &mended)),
+            .mended_by(zone::publish(zone::mended(&right, &mended))),
     )
 }
 
@@ -384,9 +391,13 @@ fn differing(facts: &Facts, service: Service) -> Option<Finding> {
         object(&right),
         format!("DNS servers return different records for {right}"),
     );
-    Some(finding.all_seen(answers.iter().map(line)).mended_by(format!(
-        "publish the same records on all servers (increase the zone's serial number, or wait for caches to \
-         expire):\n{}",
-        zone::wanted(facts, service)
-    )))
+    Some(
+        finding.all_seen(answers.iter().map(line)).mended_by(
+            Fix::new(
+                "publish the same records on all servers (increase the zone's serial number, or \
+                 wait for caches to expire):",
+            )
+            .below(zone::wanted(facts, service)),
+        ),
+    )
 }

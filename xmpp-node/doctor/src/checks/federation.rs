@@ -9,9 +9,8 @@ use super::zone;
 use crate::code::Code;
 use crate::facts::{Facts, Found, SERVER_LABELS, Srv};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::observe::listening;
-
-const PUBLISH: &str = "publish the _xmpp-server and _xmpps-server records from `xmpp cluster dns`";
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -45,10 +44,20 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
             let what = "the federation test could not be run";
             Finding::new(Code::FederationTrial, Severity::Fault, "federation", what)
                 .seen(error)
-                .mended_by("run the command on a member with release 0.4.0 or later, or use an administrator's certificate")
+                .mended_by(
+                    "run the command on a member with release 0.4.0 or later, or use an \
+                     administrator's certificate",
+                )
         }
     }));
     found
+}
+
+fn publish() -> Fix {
+    Fix::new("publish the _xmpp-server and _xmpps-server records from ").and(Fix::either(
+        "`xmpp cluster dns`",
+        "status.dns.zone of XmppCluster <cluster> (they require spec.expose)",
+    ))
 }
 
 fn addresses<'a>(facts: &'a Facts, host: &str) -> Option<&'a Found<Vec<IpAddr>>> {
@@ -73,7 +82,8 @@ fn missing(facts: &Facts, of: &FederatedName) -> Finding {
         Some(Found::Some(ips)) if ips.iter().any(is_member) => (
             Severity::Notice,
             format!(
-                "{name} has no SRV records for remote servers, so they use only port 5269 of its own addresses"
+                "{name} has no SRV records for remote servers, so they use only port 5269 of its \
+                 own addresses"
             ),
         ),
         // The listed servers may have fixed addresses.
@@ -91,7 +101,7 @@ fn missing(facts: &Facts, of: &FederatedName) -> Finding {
     let object = format!("record _xmpp-server._tcp.{name} SRV");
     Finding::new(Code::SrvMissing, severity, object, what)
         .seen("neither _xmpp-server nor _xmpps-server exists")
-        .mended_by(PUBLISH)
+        .mended_by(publish())
 }
 
 fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Finding> {
@@ -105,12 +115,12 @@ fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Findi
         let what =
             format!("the SRV record at {owner} tells remote servers that there is no service");
         return (label == "_xmpp-server")
-            .then(|| fault(Code::SrvNoService, what).mended_by(PUBLISH));
+            .then(|| fault(Code::SrvNoService, what).mended_by(publish()));
     }
     if serves_something_else(facts, label, *port) {
         let what =
             format!("the SRV record at {owner} points to port {port}, which has another protocol");
-        return Some(fault(Code::SrvWrongPort, what).mended_by(PUBLISH));
+        return Some(fault(Code::SrvWrongPort, what).mended_by(publish()));
     }
     match addresses(facts, target)? {
         Found::Failed(_) => None,
@@ -133,9 +143,16 @@ fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Findi
             )
             .seen(zone::seen(owner, record))
             .seen(error)
-            .mended_by(format!(
-                "allow TCP port {port} to {target} in the firewall, or correct the record"
-            ));
+            .mended_by(
+                Fix::new(format!(
+                    "allow TCP port {port} to {target} in the firewall, or correct the record"
+                ))
+                .and(Fix::either(
+                    "",
+                    "; also check the NetworkPolicies of the namespace, and spec.expose of \
+                     XmppCluster <cluster>",
+                )),
+            );
             Some(finding)
         }
     }

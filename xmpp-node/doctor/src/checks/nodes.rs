@@ -10,6 +10,8 @@ use crate::finding::{Finding, Severity};
 use crate::status;
 
 use super::clocks;
+use crate::fix::Fix;
+use crate::steps::PLAN;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let several = facts.statuses().count() > 1;
@@ -64,12 +66,24 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 let object = format!("node {at}");
                 let finding = Finding::new(Code::NodeUnreachable, Severity::Fault, object, what);
                 let fix = match reason.contains("Permission denied") {
-                    true => "only root and the user that runs the node can access the admin socket, so run `sudo xmpp doctor`",
-                    false if reason.contains("the node is halted") => "on one halted member, run `xmpp cluster skip` with the step shown in the error",
-                    false => {
-                        "start the node (`xmpp enable` or `xmpp-node --config FILE`), or correct --socket, \
-                         --node or --admin; if the node has exited, its log shows why"
-                    }
+                    true => Fix::either(
+                        "only root and the user that runs the node can access the admin socket, so \
+                         run `sudo xmpp doctor`",
+                        "only root and the user that runs the node can access the admin socket, so \
+                         run the command in the container xmpp-node",
+                    ),
+                    false if reason.contains("the node is halted") => Fix::new(
+                        "on one halted member, run `xmpp cluster skip` with the step shown in the \
+                         error",
+                    ),
+                    false => Fix::either(
+                        "start the node (`xmpp enable` or `xmpp-node --config FILE`), or correct \
+                         --socket, --node or --admin; if the node has exited, its log shows why",
+                        format!(
+                            "{PLAN}; if the node has exited, `kubectl logs --previous <pod>` shows \
+                             why"
+                        ),
+                    ),
                 };
                 return Some(finding.seen(reason).mended_by(fix));
             }
@@ -84,8 +98,12 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
             );
             let object = format!("node {}", member.name);
             let finding = Finding::new(Code::NotAsked, Severity::Notice, object, what);
-            Some(finding.seen(reason).mended_by(format!(
-                "allow this machine to reach the node's admin port ({host}), or run `xmpp doctor` on that node"
+            Some(finding.seen(reason).mended_by(Fix::either(
+                format!(
+                    "allow this machine to reach the node's admin port ({host}), or run `xmpp \
+                     doctor` on that node"
+                ),
+                "run `kubectl xmpp doctor <cluster>`, which queries every member",
             )))
         })
         .collect()

@@ -4,6 +4,7 @@ use super::zone;
 use crate::code::Code;
 use crate::facts::{Facts, Port, Reach, Service};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::observe::{Target, records, targets};
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
@@ -26,7 +27,7 @@ fn explained(facts: &Facts, port: &Port) -> bool {
 }
 
 /// How to open a port, depending on the node behind it.
-fn opened(facts: &Facts, port: &Port) -> String {
+fn opened(facts: &Facts, port: &Port) -> Fix {
     let at = port.address;
     let (ip, number) = (at.ip(), at.port());
     let runs = facts
@@ -40,12 +41,22 @@ fn opened(facts: &Facts, port: &Port) -> String {
     });
     if elsewhere {
         let key = port.service.key();
-        return format!(
-            "configure the node to listen on that address too (`{key} = \"[::]:{number}\"` in its node.toml, \
-             then `xmpp disable` and `xmpp enable`), or remove the DNS record for {ip}"
-        );
+        return Fix::either(
+            format!(
+                "configure the node to listen on that address too (`{key} = \"[::]:{number}\"` in \
+                 its node.toml, then `xmpp disable` and `xmpp enable`)"
+            ),
+            "check that the Services of spec.expose and the NetworkPolicies cover that address",
+        )
+        .and(format!(", or remove the DNS record for {ip}"));
     }
-    let open = format!("open TCP port {number} to {ip} in firewalls and network policies");
+    let open = Fix::either(
+        format!("open TCP port {number} to {ip} in firewalls and network policies"),
+        format!(
+            "open TCP port {number} to {ip} in firewalls and in the NetworkPolicies of the \
+             namespace; for external access, also check spec.expose of XmppCluster <cluster>"
+        ),
+    );
     if runs {
         return open;
     }
@@ -65,13 +76,17 @@ fn opened(facts: &Facts, port: &Port) -> String {
     };
     if let Some(node) = members.iter().find(moved) {
         let right = zone::address(&node.host, node.ip.as_slice());
-        return format!(
+        return Fix::new(format!(
             "{} has a different address; replace the record for {ip} with:\n{right}",
             node.node
-        );
+        ));
     }
     if members.is_empty() || members.iter().any(is_member) {
-        return format!("start the node that should listen there, or {open}");
+        return Fix::either(
+            "start the node that should listen there, or ",
+            "check the members with `kubectl xmpp status <cluster>`, or ",
+        )
+        .and(open);
     }
     let owner = facts.owner(port.service);
     let resolvers = facts.resolvers.iter();
@@ -79,10 +94,10 @@ fn opened(facts: &Facts, port: &Port) -> String {
     let stale = records.filter(|record| record.port == number && port.of.contains(&record.target));
     let mut stale: Vec<String> = stale.map(|record| zone::seen(&owner, record)).collect();
     stale.dedup();
-    format!(
+    Fix::new(format!(
         "no member has that address: remove this record\n{}",
         stale.join("\n")
-    )
+    ))
 }
 
 fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
@@ -113,8 +128,8 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
                 format!("the port for {shown} on {of} is open, but does not respond as expected");
             let finding = Finding::new(Code::WrongService, severity, object, what);
             Some(finding.seen(format!("{at}: {reason}")).mended_by(format!(
-                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that machine); if the \
-                 program is xmpp-node, check the node's domain and log",
+                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that \
+                 machine); if the program is xmpp-node, check the node's domain and log",
                 at.port()
             )))
         }

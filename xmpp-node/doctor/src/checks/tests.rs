@@ -66,7 +66,7 @@ fn only(facts: &Facts, code: Code, object: &str) -> Finding {
     assert_eq!(codes(facts), [(code.text().to_owned(), object.to_owned())]);
     let finding = found.remove(0);
     assert!(
-        !finding.evidence.is_empty() && !finding.fix.is_empty(),
+        !finding.evidence.is_empty() && !finding.fix.on_hosts.is_empty(),
         "{finding:?}"
     );
     finding
@@ -86,7 +86,7 @@ fn a_clock_that_differs_is_told_of_beyond_what_the_way_may_take() {
     };
     let finding = only(&shifted(5_000), Code::ClockSkew, "node xmpp2");
     assert!(finding.what.contains("5 s ahead of"), "{}", finding.what);
-    assert!(finding.fix.contains("timedatectl set-ntp true"));
+    assert!(finding.fix.on_hosts.contains("timedatectl set-ntp true"));
     assert_eq!(codes(&shifted(1_900)), []);
     let mut slow = shifted(5_000);
     slow.nodes[1].took_ms = 8_000;
@@ -102,7 +102,7 @@ fn versions_that_differ_are_worth_knowing() {
         }
         let finding = only(&facts, Code::VersionSkew, "cluster c1");
         assert_eq!(finding.severity, Severity::Notice);
-        finding.fix
+        finding.fix.on_hosts
     };
     assert!(newest("0.1.0", "0.2.0").contains("to 0.2.0"));
     assert!(newest("0.10.0", "0.9.0").contains("to 0.10.0"));
@@ -131,7 +131,7 @@ fn no_node_is_to_be_removed_for_its_state_while_releases_differ() {
     });
     let found = findings(&facts);
     let state = found.iter().find(|it| it.code == Code::StateDiffers.text());
-    let fix = &state.expect("the states differ").fix;
+    let fix = &state.expect("the states differ").fix.on_hosts;
     assert!(fix.contains("do not remove a node"), "{fix}");
     assert!(!fix.contains("xmpp cluster remove"), "{fix}");
 }
@@ -144,7 +144,7 @@ fn a_link_that_is_cut_between_two_who_live_is_one_finding() {
     }
     let finding = only(&facts, Code::LinkDown, "link xmpp2 - xmpp3");
     assert_eq!(finding.evidence.len(), 2);
-    assert!(finding.fix.contains("TCP port 7222"));
+    assert!(finding.fix.on_hosts.contains("TCP port 7222"));
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn a_member_that_nobody_hears_is_named_once() {
         status.votes_seen = 2;
     }
     let finding = only(&facts, Code::MemberUnreachable, "node xmpp3");
-    assert!(finding.fix.contains("xmpp cluster remove xmpp3"));
+    assert!(finding.fix.on_hosts.contains("xmpp cluster remove xmpp3"));
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn a_ghost_is_a_fault() {
     assert!(
         ghosts
             .iter()
-            .all(|it| it.fix.contains("xmpp cluster remove"))
+            .all(|it| it.fix.on_hosts.contains("xmpp cluster remove"))
     );
 }
 
@@ -213,7 +213,7 @@ fn digests_are_compared_where_the_same_was_applied() {
     let finding = only(&differing(9), Code::ConfigurationDiffers, "cluster c1");
     assert_eq!(finding.evidence[1], "xmpp2: other at 9");
     let steps = "on xmpp2: xmpp rescue <file>; then on another member: xmpp cluster remove xmpp2; then on xmpp2: xmpp cluster join xmpp1.example.test:7222";
-    assert_eq!(finding.fix.lines().nth(1), Some(steps));
+    assert_eq!(finding.fix.on_hosts.lines().nth(1), Some(steps));
     assert_eq!(codes(&differing(8)), []);
     let state = with(2, |status| status.digest = "other".to_owned());
     only(&state, Code::StateDiffers, "cluster c1");
@@ -222,9 +222,9 @@ fn digests_are_compared_where_the_same_was_applied() {
     two.nodes.pop();
     let finding = only(&two, Code::StateDiffers, "cluster c1");
     assert!(
-        finding.fix.contains("query more members"),
+        finding.fix.on_hosts.contains("query more members"),
         "{}",
-        finding.fix
+        finding.fix.on_hosts
     );
 }
 
@@ -240,7 +240,10 @@ fn a_disk_is_slow_by_the_heartbeat_and_full_by_what_is_left() {
     };
     let with_disk = |disk| with(3, |status| status.disk = Some(disk));
     let finding = only(&with_disk(disk), Code::SlowDisk, "node xmpp3");
-    assert!(finding.evidence[0].contains("80 ms") && finding.fix.contains("heartbeat = \"200ms\""));
+    assert!(
+        finding.evidence[0].contains("80 ms")
+            && finding.fix.on_hosts.contains("heartbeat = \"200ms\"")
+    );
     let few = DiskStatus { syncs: 10, ..disk };
     assert_eq!(codes(&with_disk(few)), []);
     let full = DiskStatus {
@@ -263,6 +266,7 @@ fn a_bridge_that_all_nodes_miss_is_one_finding_with_each_ones_words() {
     assert!(
         finding
             .fix
+            .on_hosts
             .contains("xmpp doctor --domain example.test --bridge cb1")
     );
 }

@@ -6,6 +6,7 @@ use super::zone;
 use crate::code::Code;
 use crate::facts::{Attempt, Facts, Outcome, Service, Trial};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let Some(trial) = &facts.trial else {
@@ -36,7 +37,8 @@ fn no_failover(trial: &Trial, object: &str) -> Option<Finding> {
     let what = format!("{bridge} is configured with only one server, so it cannot fail over");
     let finding = Finding::new(Code::NoFailover, Severity::Notice, object, what);
     Some(finding.seen(format!("--server {server}")).mended_by(
-        "leave the bridge's server address blank so that it uses DNS, or configure several server addresses",
+        "leave the bridge's server address blank so that it uses DNS, or configure several server \
+         addresses",
     ))
 }
 
@@ -61,68 +63,79 @@ fn judge(
     outcome: &Outcome,
     bridge: &str,
     domain: &str,
-) -> Option<(Code, &'static str, String, String)> {
+) -> Option<(Code, &'static str, String, Fix)> {
     let (code, step, what, fix) = match outcome {
         Outcome::Accepted => return None,
         Outcome::NotConnected(_) => (
             Code::PortUnreachable,
             "connecting",
             format!("{bridge} cannot connect to one or more servers"),
-            "start the node at that address, or allow this machine to reach its port".to_owned(),
+            Fix::new("start the node at that address, or allow this machine to reach its port"),
         ),
         Outcome::NotTls(_) => (
             Code::WrongService,
             "TLS",
             format!("{bridge} is directed to a port without direct TLS, such as the client port"),
-            format!(
-                "point {bridge} to the node's component port (`component.listen`), which is usually {}",
-                Service::Component.usual_port()
-            ),
+            Fix::new(format!("point {bridge} to the node's component port"))
+                .and(Fix::either(" (`component.listen`)", ""))
+                .and(format!(
+                    ", which is usually {}",
+                    Service::Component.usual_port()
+                )),
         ),
         Outcome::NotSecured(_) => (
             Code::TlsFailed,
             "TLS",
             format!("{bridge} would reject the server's certificate"),
-            format!(
-                "install a certificate that is valid for {domain} on the node, and configure {bridge} to \
-                 trust its CA (--trust for xmpp doctor, --ca for callbridge)"
-            ),
+            Fix::new(format!(
+                "install a certificate that is valid for {domain} on the node, and configure \
+                 {bridge} to trust its CA (--trust for xmpp doctor, --ca for callbridge)"
+            )),
         ),
         Outcome::NotOpened(Some(StreamCondition::HostUnknown), _) => (
             Code::StreamRefused,
             "stream",
             format!("the server does not serve {bridge}.{domain}"),
-            format!(
-                "configure the bridge with the domain of the nodes (`xmpp.domain`); the bridge currently \
-                 uses {domain}"
-            ),
+            Fix::new("configure the bridge with the domain of the nodes ")
+                .and(Fix::either("(`xmpp.domain`)", "(spec.domain)"))
+                .then(format!("the bridge currently uses {domain}")),
         ),
         Outcome::NotOpened(Some(StreamCondition::SystemShutdown), _) => (
             Code::StreamRefused,
             "stream",
             "the server redirects bridges because it is shutting down or has no quorum".to_owned(),
-            "run `xmpp cluster status` on that node to see which members are unreachable"
-                .to_owned(),
+            Fix::either(
+                "run `xmpp cluster status` on that node to see which members are unreachable",
+                "run `kubectl xmpp status <cluster>` to see which members are unreachable",
+            ),
         ),
         Outcome::NotOpened(..) => (
             Code::StreamRefused,
             "stream",
             "the server rejected the component stream".to_owned(),
-            "check that xmpp-node listens at that address, and check its log".to_owned(),
+            Fix::new("check that xmpp-node listens at that address, and check its log"),
         ),
         Outcome::Refused(StreamCondition::PolicyViolation) => (
             Code::TooManyFailures,
             "handshake",
             format!("{bridge} is rate limited: too many attempts from this machine failed"),
-            "correct the secrets of the bridges on this machine, then wait 30 seconds".to_owned(),
+            Fix::new("correct the secrets of the bridges on this machine, then wait 30 seconds"),
         ),
         Outcome::Refused(_) => (
             Code::SecretRefused,
             "handshake",
             format!("the server rejected the secret for {bridge}"),
-            format!(
-                "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into the secret \
-                 file; if the bridge is not listed, run `xmpp callbridge add {bridge}`"
+            Fix::either(
+                format!(
+                    "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into \
+                     the secret file; if the bridge is not listed, run `xmpp callbridge add \
+                     {bridge}`"
+                ),
+                format!(
+                    "put the secret that `kubectl xmpp bridge secret <cluster> {bridge} --reveal` \
+                     shows into the secret file; if the bridge does not exist, add it to \
+                     spec.bridges of XmppCluster <cluster>"
+                ),
             ),
         ),
     };

@@ -5,6 +5,8 @@ use xmpp_node_api::status::{LimitUsage, NodeStatus, WebAppStatus};
 use crate::code::Code;
 use crate::facts::{Facts, Relay};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{ANY_POD, PLAN, command, plugin};
 
 /// The first level at which clients can log in without a password.
 const ANONYMOUS_LEVEL: u16 = 2;
@@ -56,8 +58,9 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
         let lines = nodes
             .iter()
             .map(|(status, offer)| format!("{}: {}", status.name, shown(offer)));
-        Some(finding.all_seen(lines).mended_by(format!(
-            "set `{key}` to the same value on all nodes, and restart them one at a time"
+        Some(finding.all_seen(lines).mended_by(Fix::either(
+            format!("set `{key}` to the same value on all nodes, and restart them one at a time"),
+            format!("the operator applies a changed setting to one pod at a time: {PLAN}"),
         )))
     })
 }
@@ -77,7 +80,10 @@ fn too_early(nodes: &[(&NodeStatus, &WebAppStatus)]) -> Option<Finding> {
     Some(
         finding
             .seen(format!("{}: the level is {level}", status.name))
-            .mended_by("upgrade all nodes to this release, then run `xmpp cluster level raise`"),
+            .mended_by(
+                Fix::new("upgrade all nodes to this release, then run ")
+                    .and(command(ANY_POD, "cluster level raise")),
+            ),
     )
 }
 
@@ -87,22 +93,42 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     if used.saturating_mul(5) < most.saturating_mul(4) {
         return None;
     }
-    let destroy = "`xmpp abuse top` shows who created the rooms; to remove unused rooms, run `xmpp room list`, then `xmpp room remove NAME`";
     let (what, fix) = match name.as_str() {
         "anonymous_users" => (
             "anonymous users",
-            "raise `clients.anonymous_users` on all nodes, and restart them one at a time",
+            Fix::either(
+                "raise `clients.anonymous_users` on all nodes, and restart them one at a time",
+                "raise spec.clients.anonymous.users of XmppCluster <cluster>",
+            ),
         ),
         "room_occupants" => (
             "occupants in the largest room",
-            "split the occupants across several rooms; run `xmpp room list` to see the size of each room",
+            Fix::new("split the occupants across several rooms")
+                .then("run ")
+                .and(plugin("room list"))
+                .and(" to see the size of each room"),
         ),
         "kept_bytes" => (
             "bytes of the rooms' memory budget",
-            "`xmpp abuse top` shows the heaviest users; raise the budget with `xmpp cluster limits --budget \
-             muc=SIZE`, or remove unused rooms with `xmpp room remove NAME`",
+            plugin("abuse top")
+                .and(" shows the heaviest users")
+                .then("raise the budget with ")
+                .and(Fix::either(
+                    "`xmpp cluster limits --budget muc=SIZE`",
+                    "spec.limits.budgets.muc of XmppCluster <cluster>",
+                ))
+                .and(", or remove unused rooms with ")
+                .and(plugin("room remove NAME")),
         ),
-        other => (other, destroy),
+        other => (
+            other,
+            plugin("abuse top")
+                .and(" shows who created the rooms")
+                .then("to remove unused rooms, run ")
+                .and(plugin("room list"))
+                .and(", then ")
+                .and(plugin("room remove NAME")),
+        ),
     };
     let finding = Finding::new(
         Code::ConferencesNearlyFull,
@@ -131,11 +157,17 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             object.clone(),
             "a STUN or TURN server that is advertised to clients is unreachable",
         );
-        finding.seen(format!("{relay}: {reason}")).mended_by(format!(
-            "start the server, or open port {} for {} in firewalls; if the server no longer exists, remove \
-             its [[relay]] section from the configuration",
-            relay.port, relay.transport
-        ))
+        finding.seen(format!("{relay}: {reason}")).mended_by(
+            Fix::new(format!(
+                "start the server, or open port {} for {} in firewalls",
+                relay.port, relay.transport
+            ))
+            .then("if the server no longer exists, remove ")
+            .and(Fix::either(
+                "its [[relay]] section from the configuration",
+                "it from spec.clients.relays or spec.jitsi.relays",
+            )),
+        )
     });
     let open = (relay.kind != "stun" && !relay.password).then(|| {
         let finding = Finding::new(
@@ -144,9 +176,12 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             object,
             "clients receive no password for this TURN server",
         );
-        finding.seen(relay.to_string()).mended_by(
-            "in the server's [[relay]] section, set `secret` to a file that contains the TURN server's `static-auth-secret`",
-        )
+        finding.seen(relay.to_string()).mended_by(Fix::either(
+            "in the server's [[relay]] section, set `secret` to a file that contains the TURN \
+             server's `static-auth-secret`",
+            "in the server's entry of spec.clients.relays or spec.jitsi.relays, set secretName to \
+             a Secret whose key `secret` contains the TURN server's `static-auth-secret`",
+        ))
     });
     silent.into_iter().chain(open).collect()
 }

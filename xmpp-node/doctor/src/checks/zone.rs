@@ -3,6 +3,7 @@
 use xmpp_node_api::status::NodeStatus;
 
 use crate::facts::{Facts, Found, Service, Srv};
+use crate::fix::Fix;
 use crate::observe::{Target, listening, targets};
 
 /// The usual time to live, one day.
@@ -51,7 +52,7 @@ pub(super) fn address(host: &str, addresses: &[std::net::IpAddr]) -> String {
 }
 
 /// The records that a service needs, one for each known node.
-pub(super) fn wanted(facts: &Facts, service: Service) -> String {
+pub(super) fn wanted(facts: &Facts, service: Service) -> Fix {
     let known = targets(facts);
     if !known.is_empty() {
         return leading_to(facts, service, &known);
@@ -66,14 +67,14 @@ pub(super) fn wanted(facts: &Facts, service: Service) -> String {
         ttl: TTL,
     };
     let owner = facts.owner(service);
-    by_kubernetes(&owner).unwrap_or_else(|| seen(&owner, &record))
+    by_kubernetes(&owner).map_or_else(|| publish(seen(&owner, &record)), Fix::new)
 }
 
 /// The records that lead to a service at these nodes, with missing address records.
-pub(super) fn leading_to(facts: &Facts, service: Service, nodes: &[Target<'_>]) -> String {
+pub(super) fn leading_to(facts: &Facts, service: Service, nodes: &[Target<'_>]) -> Fix {
     let owner = facts.owner(service);
     if let Some(fix) = by_kubernetes(&owner) {
-        return fix;
+        return Fix::new(fix);
     }
     let (priority, weight) = service.usual_order();
     let mut lines = Vec::new();
@@ -95,7 +96,18 @@ pub(super) fn leading_to(facts: &Facts, service: Service, nodes: &[Target<'_>]) 
     }
     lines.sort();
     lines.dedup();
-    lines.join("\n")
+    publish(lines.join("\n"))
+}
+
+/// The fix that publishes these records. The names and ports of pods are of no use outside
+/// Kubernetes, so there the operator's records replace them.
+pub(super) fn publish(records: String) -> Fix {
+    Fix::either(
+        records,
+        "programs in Kubernetes find the members through the Service <cluster>; for external \
+         programs, set spec.expose of XmppCluster <cluster>, and publish the records from \
+         status.dns.zone",
+    )
 }
 
 /// The fix for names of Kubernetes Services, whose records cannot be edited: they exist for each ready pod.
@@ -105,8 +117,8 @@ fn by_kubernetes(owner: &str) -> Option<String> {
     };
     Some(format!(
         "list the endpoints of the Service with `kubectl get endpointslices -n {namespace} -l \
-         kubernetes.io/service-name={service}`; if there are none, run `kubectl xmpp doctor -n {namespace}` \
-         to find the cause"
+         kubernetes.io/service-name={service}`; if there are none, run `kubectl xmpp doctor -n \
+         {namespace}` to find the cause"
     ))
 }
 

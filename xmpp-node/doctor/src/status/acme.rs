@@ -7,6 +7,7 @@ use xmpp_node_api::time::Timestamp;
 use super::DAY_MS;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 /// A failing renewal is a fault once less than this is left.
 const URGENT_MS: u64 = 7 * DAY_MS;
@@ -24,11 +25,19 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
         let what = "the node cannot answer ACME challenges, so validations that reach it fail";
         let object = format!("node {}", status.name);
         let finding = Finding::new(Code::AcmePortClosed, Severity::Warning, object, what);
-        found.push(finding.all_seen(acme.port_errors.iter().cloned()).mended_by(
-            "if another web server uses the port, choose a free one with `xmpp acme enable --port PORT`, and let that server forward \
-             /.well-known/acme-challenge/ to it\nif permission is denied, give the node the capability CAP_NET_BIND_SERVICE, as the systemd \
-             service does",
-        ));
+        found.push(
+            finding
+                .all_seen(acme.port_errors.iter().cloned())
+                .mended_by(Fix::either(
+                    "if another web server uses the port, choose a free one with `xmpp acme enable \
+                     --port PORT`, and let that server forward /.well-known/acme-challenge/ to \
+                     it\nif permission is denied, give the node the capability \
+                     CAP_NET_BIND_SERVICE, as the systemd service does",
+                    "remove the other container of the pod that uses the port, or get the \
+                     certificates from cert-manager with spec.tls.issuerRef of XmppCluster \
+                     <cluster>",
+                )),
+        );
     }
     found
 }
@@ -68,7 +77,11 @@ fn failing(name: &AcmeName, now: Timestamp) -> Option<Finding> {
         ..finding
             .seen(&failure.cause)
             .all_seen(next)
-            .mended_by(&failure.fix)
+            .mended_by(Fix::either(
+                &failure.fix,
+                "get the certificates from cert-manager with spec.tls.issuerRef of XmppCluster \
+                 <cluster>",
+            ))
     })
 }
 

@@ -7,6 +7,7 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 /// Longer than any bridge waits between two attempts.
 const RECENT_MS: u64 = 900_000;
@@ -35,14 +36,21 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> impl Iterator<Ite
 }
 
 fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
-    let reveal = format!(
-        "configure the bridge with the secret that `xmpp callbridge list --reveal` shows for {name}"
+    let reveal = Fix::new("configure the bridge with the secret that ").and(Fix::either(
+        format!("`xmpp callbridge list --reveal` shows for {name}"),
+        format!("`kubectl xmpp bridge secret <cluster> {name} --reveal` shows"),
+    ));
+    let add = Fix::either(
+        format!("run `xmpp callbridge add {name}`"),
+        format!("add {name} to spec.bridges of XmppCluster <cluster>"),
     );
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
         (RefusalReason::WrongSecret, Some(other)) => (
             Code::SecretOfAnotherBridge,
             format!("the bridge uses the secret of {other}"),
-            format!("{reveal}, or rename the bridge to {other} if its name is wrong"),
+            reveal.and(format!(
+                ", or rename the bridge to {other} if its name is wrong"
+            )),
         ),
         (RefusalReason::WrongSecret, None) => {
             (Code::WrongSecret, "its secret is wrong".to_owned(), reveal)
@@ -50,38 +58,40 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
         (RefusalReason::WrongCertificate, _) => (
             Code::WrongCertificate,
             "the bridge presented no certificate that is valid for its name".to_owned(),
-            format!(
-                "give {name} a certificate for its address, issued by the CA in `component.client_ca`"
-            ),
+            Fix::new(format!(
+                "give {name} a certificate for its address, issued by the CA in "
+            ))
+            .and(Fix::either("`component.client_ca`", "spec.tls.bridgeCA")),
         ),
         (RefusalReason::UnknownBridge, Some(other)) => (
             Code::UnknownBridge,
             format!(
                 "no bridge has that name, but the connecting program uses the secret of {other}"
             ),
-            format!(
-                "set the unique name in the bridge's settings to {other}, or run `xmpp callbridge add {name}`"
-            ),
+            Fix::new(format!(
+                "set the unique name in the bridge's settings to {other}, or "
+            ))
+            .and(add),
         ),
         (RefusalReason::UnknownBridge, None) => (
             Code::UnknownBridge,
             "no bridge has that name".to_owned(),
-            format!(
-                "run `xmpp callbridge add {name}`, or correct the unique name in the bridge's settings"
-            ),
+            add.and(", or correct the unique name in the bridge's settings"),
         ),
         (RefusalReason::Conflict, _) => (
             Code::Conflict,
             "another connection already uses that name".to_owned(),
-            format!("stop one of the two programs that are configured as {name}"),
+            Fix::new(format!(
+                "stop one of the two programs that are configured as {name}"
+            )),
         ),
         (RefusalReason::TooManyFailures, _) => (
             Code::TooManyFailures,
             "too many previous attempts failed, so the bridge's secret was not checked".to_owned(),
-            format!(
+            Fix::new(format!(
                 "correct the secrets of the bridges that connect from {}, then wait 30 seconds",
                 refusal.from
-            ),
+            )),
         ),
     };
     let what = format!("{name} is rejected: {what}");
@@ -112,13 +122,17 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
     let finding = Finding::new(Code::BridgeDetached, Severity::Warning, object, what);
     let mut finding = finding
         .seen(format!(
-            "{} stanzas are queued for the bridge; after timing.detach_timeout they are returned to their senders as errors",
+            "{} stanzas are queued for the bridge; after timing.detach_timeout they are returned \
+             to their senders as errors",
             bridge.queue.stanzas
         ))
         .mended_by(format!(
-            "start {name} and check its log; to find the step that fails, run `xmpp doctor --domain {} \
-             --bridge {name} --secret-file FILE --trust FILE` on the bridge's machine",
-            bridge.jid.strip_prefix(name).map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
+            "start {name} and check its log; to find the step that fails, run `xmpp doctor \
+             --domain {} --bridge {name} --secret-file FILE --trust FILE` on the bridge's machine",
+            bridge
+                .jid
+                .strip_prefix(name)
+                .map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
         ));
     finding.since = Some(since);
     Some(finding)
@@ -130,7 +144,8 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
     }
     let name = &bridge.name;
     let what = format!(
-        "{name} does not answer pings, so stanzas sent to it count as delivered without confirmation"
+        "{name} does not answer pings, so stanzas sent to it count as delivered without \
+         confirmation"
     );
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::BridgeUnconfirmed, Severity::Warning, object, what);
@@ -145,7 +160,8 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
                 bridge.queue.stanzas
             ))
             .mended_by(format!(
-                "configure {name} to answer pings (XEP-0199), or connect it through `callbridge --sidecar`"
+                "configure {name} to answer pings (XEP-0199), or connect it through `callbridge \
+                 --sidecar`"
             )),
     )
 }
@@ -159,7 +175,8 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
     }
     let name = &bridge.name;
     let what = format!(
-        "the queue of {name} is nearly full; when it is full, senders get resource-constraint errors"
+        "the queue of {name} is nearly full; when it is full, senders get resource-constraint \
+         errors"
     );
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::QueueNearlyFull, Severity::Warning, object, what);
@@ -169,9 +186,19 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                 "{} of {} stanzas, {} of {} bytes",
                 queue.stanzas, room.stanzas, queue.bytes, room.bytes
             ))
-            .mended_by(format!(
-                "check whether {name} is slow or disconnected; to enlarge its queue, raise the limits with `xmpp \
-                 callbridge set {name}` (the maximum is the cluster's limits.session_queue_stanzas)"
-            )),
+            .mended_by(
+                Fix::new(format!("check whether {name} is slow or disconnected"))
+                    .then("to enlarge its queue, raise ")
+                    .and(Fix::either(
+                        format!(
+                            "the limits with `xmpp callbridge set {name}` (the maximum is the \
+                             cluster's limits.session_queue_stanzas)"
+                        ),
+                        format!(
+                            "limits.queueStanzas and limits.queueBytes of {name} in spec.bridges \
+                             of XmppCluster <cluster>, up to spec.limits"
+                        ),
+                    )),
+            ),
     )
 }

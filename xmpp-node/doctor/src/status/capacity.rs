@@ -5,6 +5,8 @@ use xmpp_node_client::text::capacity_text;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::plugin;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let low = status.low_capacities().into_iter();
@@ -18,64 +20,97 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
             Code::DiskNearlyFull,
             format!("node {node}"),
             format!("the disk of {node}"),
-            "the store stops writing when only the reserved space is left; if the disk fills up completely, the node exits",
-            format!("free up space on the disk of node.dir, or enlarge it; {SMALLER_STORE}"),
+            "the store stops writing when only the reserved space is left; if the disk fills up \
+             completely, the node exits",
+            Fix::either(
+                "free up space on the disk of node.dir, or enlarge it",
+                "raise spec.storage.size of XmppCluster <cluster>, if the storage class allows \
+                 volume expansion",
+            )
+            .then(SMALLER_STORE),
         ),
         Resource::StoreDisk => (
             Code::StoreDiskNearlyFull,
             format!("node {node}"),
             format!("the store disk of {node}"),
             "the store stops writing when only the reserved space is left",
-            format!("free up space on the disk of store.dir, or enlarge it; {SMALLER_STORE}"),
+            Fix::either(
+                "free up space on the disk of store.dir, or enlarge it",
+                "enlarge the volume that spec.podTemplate mounts at store.dir",
+            )
+            .then(SMALLER_STORE),
         ),
         Resource::Budget => (
             Code::BudgetNearlyFull,
             format!("module {module}"),
             format!("the memory budget of {module}"),
             "at the limit, clients get resource-constraint errors",
-            format!("{TOP_USERS}; {RESIZE}; {IF_MEMORY} --budget {module}=SIZE"),
+            top_users().then(resize()).then(raise(
+                &format!("--budget {module}=SIZE"),
+                &format!("spec.limits.budgets.{module}"),
+            )),
         ),
         Resource::State => (
             Code::StateNearlyFull,
             "limit state_bytes".to_owned(),
             "the memory for queued stanzas".to_owned(),
             "at the limit, all stanzas are returned as errors",
-            format!("reconnect the bridges that have queued stanzas in `xmpp status`; {RESIZE}; {IF_MEMORY} --state-bytes SIZE"),
+            Fix::new("reconnect the bridges that have queued stanzas in ")
+                .and(plugin("status"))
+                .then(resize())
+                .then(raise_state_bytes()),
         ),
         Resource::Offline => (
             Code::OfflineNearlyFull,
             "limit state_bytes".to_owned(),
             "offline message storage (half of state_bytes)".to_owned(),
             "at the limit, messages for offline users are returned as errors",
-            format!("{TOP_USERS}; {RESIZE}; {IF_MEMORY} --state-bytes SIZE"),
+            top_users().then(resize()).then(raise_state_bytes()),
         ),
         Resource::Routes => (
             Code::RoutesNearlyFull,
             "limit state_bytes".to_owned(),
             "the memory for queues to other servers".to_owned(),
             "messages for servers that already have a queue are returned as errors",
-            format!("`xmpp federation links` shows the queues and their errors; {TOP_USERS}; {IF_MEMORY} --state-bytes SIZE"),
+            plugin("federation links")
+                .and(" shows the queues and their errors")
+                .then(top_users())
+                .then(raise_state_bytes()),
         ),
         Resource::Users => (
             Code::UsersNearlyFull,
             "limit clients.users".to_owned(),
             "the list of users".to_owned(),
             "at the limit, no user can be added",
-            format!("{RESIZE}; if node.toml sets clients.users, raise it on all nodes, and restart them one at a time"),
+            resize().then(Fix::either(
+                "if node.toml sets clients.users, raise it on all nodes, and restart them one at a \
+                 time",
+                "if spec.config.clients.users is set, raise it",
+            )),
         ),
         Resource::Files => (
             Code::FilesNearlyFull,
             "module upload".to_owned(),
             "the total upload quota".to_owned(),
             "at the limit, uploads are rejected",
-            format!("{TOP_USERS}; if the disks or the S3 bucket have enough space, run `xmpp chat enable --total-bytes SIZE`"),
+            top_users()
+                .then("if the disks or the S3 bucket have enough space, ")
+                .and(Fix::either(
+                    "run `xmpp chat enable --total-bytes SIZE`",
+                    "raise spec.chat.upload.totalSize of XmppCluster <cluster>",
+                )),
         ),
         Resource::Backups => (
             Code::BackupVolumeNearlyFull,
             "backup volume".to_owned(),
             "the backup volume".to_owned(),
             "backups fail if the volume cannot hold the retained backups plus a new one",
-            "enlarge the volume, or lower --keep, which deletes the oldest backups; the next backup updates this finding".to_owned(),
+            Fix::either(
+                "enlarge the volume, or lower --keep",
+                "raise spec.backup.volume.size of XmppCluster <cluster>, or lower spec.backup.keep",
+            )
+            .and(", which deletes the oldest backups")
+            .then("the next backup updates this finding"),
         ),
         // The findings about stores include the journal.
         Resource::Journal | Resource::Other => return None,
@@ -90,11 +125,28 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
     Some(finding.seen(capacity_text(capacity)).mended_by(fix))
 }
 
-const TOP_USERS: &str = "`xmpp abuse top` shows the heaviest users";
-const RESIZE: &str =
-    "if the number of users has grown, run `xmpp cluster limits --expected-users COUNT`";
-const IF_MEMORY: &str =
-    "to raise only this limit, if the nodes have enough memory, run: xmpp cluster limits";
+fn top_users() -> Fix {
+    plugin("abuse top").and(" shows the heaviest users")
+}
+
+fn resize() -> Fix {
+    Fix::new("if the number of users has grown, ").and(Fix::either(
+        "run `xmpp cluster limits --expected-users COUNT`",
+        "raise spec.expectedUsers of XmppCluster <cluster>",
+    ))
+}
+
+fn raise_state_bytes() -> Fix {
+    raise("--state-bytes SIZE", "spec.config.limits.state_bytes")
+}
+
+fn raise(option: &str, field: &str) -> Fix {
+    Fix::new("to raise only this limit, if the nodes have enough memory, ").and(Fix::either(
+        format!("run: xmpp cluster limits {option}"),
+        format!("set {field}"),
+    ))
+}
+
 const SMALLER_STORE: &str =
     "to shrink a store, see \"All disks are full\" in docs/how-to/capacity.md";
 
@@ -132,7 +184,7 @@ mod tests {
             assert_eq!(found(31), None);
             let finding = found(21).expect("a finding");
             assert_eq!(finding.code, code);
-            assert!(finding.fix.contains(fix), "{finding:?}");
+            assert!(finding.fix.on_hosts.contains(fix), "{finding:?}");
             assert!(finding.evidence[0].contains("21 days"), "{finding:?}");
         }
     }

@@ -9,6 +9,8 @@ use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, NodeStatus};
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::config_key;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.client_refusals.iter().map(finding)
@@ -25,61 +27,96 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         count,
         logins,
     } = refusal;
+    let proxies = config_key("clients.trusted_proxies");
     let fix = match cause {
-        Cause::UnknownDomain => {
-            "configure the client or bridge with the cluster's XMPP domain, not a host name or web site name"
-        }
-        Cause::Token => {
-            "compare [clients.token] with the settings of the issuer: key, algorithm, issuer and audience"
-        }
-        Cause::OidcToken => {
-            "the client must send a current, signed token (JWT) from the domain's OpenID Connect issuer, not a password or an \
-             opaque token; if new tokens count as expired, check the clocks of the nodes and the issuer"
-        }
-        Cause::OidcClaims => {
-            "if this user should have access, change the reported claim at the issuer, or the domain's OpenID Connect \
-             settings; Keycloak needs an audience mapper, and a group membership mapper without the full group path"
-        }
-        Cause::MissingTls => {
-            "configure the proxy or client to use TLS on that port; a proxy that terminates TLS can use \
-             clients.http_listen, and STARTTLS clients must use clients.listen"
-        }
-        Cause::UnexpectedTls => {
-            "send direct TLS connections to clients.direct_listen, and HTTPS requests to clients.websocket_listen"
-        }
-        Cause::Tls => {
-            "configure the peer to trust the node's CA, or install a certificate that the peer trusts; the \
-             minimum version is TLS 1.2"
-        }
-        Cause::ProxyProtocol => {
-            "add the proxy to clients.trusted_proxies (for bridges: component.trusted_proxies) and the client listener to \
-             clients.proxy_protocol, or disable the PROXY protocol in the proxy"
-        }
-        Cause::UntrustedProxy => {
-            "if the rejected connections come from one of your proxies, add its address to clients.trusted_proxies"
-        }
+        Cause::UnknownDomain => Fix::new(
+            "configure the client or bridge with the cluster's XMPP domain, not a host name or web \
+             site name",
+        ),
+        Cause::Token => Fix::new("compare ")
+            .and(Fix::either(
+                "[clients.token]",
+                "spec.clients.token, spec.jitsi.tokens or the tokens in spec.domains",
+            ))
+            .and(" with the settings of the issuer: key, algorithm, issuer and audience"),
+        Cause::OidcToken => Fix::new(
+            "the client must send a current, signed token (JWT) from the domain's OpenID Connect \
+             issuer, not a password or an opaque token; if new tokens count as expired, check the \
+             clocks of the nodes and the issuer",
+        ),
+        Cause::OidcClaims => Fix::new(
+            "if this user should have access, change the reported claim at the issuer, or the \
+             domain's OpenID Connect settings; Keycloak needs an audience mapper, and a group \
+             membership mapper without the full group path",
+        ),
+        Cause::MissingTls => Fix::new("configure the proxy or client to use TLS on that port")
+            .then(Fix::either(
+                "a proxy that terminates TLS can use clients.http_listen, and STARTTLS clients \
+                 must use clients.listen",
+                "a proxy that terminates TLS needs spec.clients.webSocket.plainHttp, and STARTTLS \
+                 clients must use the Service port xmpp-client",
+            )),
+        Cause::UnexpectedTls => Fix::either(
+            "send direct TLS connections to clients.direct_listen, and HTTPS requests to \
+             clients.websocket_listen",
+            "send direct TLS connections to the Service port xmpps-client, and HTTPS requests to \
+             the port in spec.clients.webSocket.port",
+        ),
+        Cause::Tls => Fix::new(
+            "configure the peer to trust the node's CA, or install a certificate that the peer \
+             trusts; the minimum version is TLS 1.2",
+        ),
+        Cause::ProxyProtocol => Fix::new("add the proxy to ")
+            .and(proxies)
+            .and(" (for bridges: ")
+            .and(config_key("component.trusted_proxies"))
+            .and(") and the client listener to ")
+            .and(config_key("clients.proxy_protocol"))
+            .and(", or disable the PROXY protocol in the proxy"),
+        Cause::UntrustedProxy => Fix::new(
+            "if the rejected connections come from one of your proxies, add its address to ",
+        )
+        .and(proxies),
         Cause::Origin => {
-            "if you trust the web page that opened the connections, add its origin to clients.websocket_origins"
+            Fix::new("if you trust the web page that opened the connections, add its origin to ")
+                .and(Fix::either(
+                    "clients.websocket_origins",
+                    "spec.clients.webSocket.origins",
+                ))
         }
-        Cause::Upgrade => {
-            "configure the proxy to use HTTP/1.1, preserve the path /xmpp-websocket, and forward the headers \
-             Upgrade, Connection and Sec-WebSocket-*"
-        }
-        Cause::Limit => {
-            "raise the reported limit on all nodes; if the connections come from a proxy, add its address to clients.trusted_proxies"
-        }
-        Cause::JitsiPassword => {
-            "set the same password in the Jitsi component and in the cluster: `xmpp jitsi setup` reads the password from \
-             Jitsi's .env, and the operator reads it from the Secret named in spec.jitsi"
-        }
+        Cause::Upgrade => Fix::new(
+            "configure the proxy to use HTTP/1.1, preserve the path /xmpp-websocket, and forward \
+             the headers Upgrade, Connection and Sec-WebSocket-*",
+        ),
+        Cause::Limit => Fix::either(
+            "raise the reported limit on all nodes",
+            "raise the reported limit in spec.config of XmppCluster <cluster>",
+        )
+        .then("if the connections come from a proxy, add its address to ")
+        .and(proxies),
+        Cause::JitsiPassword => Fix::new(
+            "set the same password in the Jitsi component and in the cluster: ",
+        )
+        .and(Fix::either(
+            "`xmpp jitsi setup` reads the password from Jitsi's .env, and the operator reads it \
+             from the Secret named in spec.jitsi",
+            "the operator reads the password from the Secret of Jitsi's chart, or from the one in \
+             spec.jitsi.secrets",
+        )),
         Cause::ServerCertificate | Cause::ServerPolicy | Cause::ServerStream => {
-            "if that server should be accepted, run `xmpp doctor --federation` with its domain"
+            Fix::new("if that server should be accepted, run ")
+                .and(Fix::either(
+                    "`xmpp doctor --federation`",
+                    "`kubectl xmpp federation test`",
+                ))
+                .and(" with its domain")
         }
         Cause::TooManyFailures => {
-            "find out which client at the reported address uses a wrong password; if the address belongs to a proxy, \
-             add it to clients.trusted_proxies"
+            Fix::new("find out which client at the reported address uses a wrong password")
+                .then("if the address belongs to a proxy, add it to ")
+                .and(proxies)
         }
-        Cause::Other => "check the node's log for details",
+        Cause::Other => Fix::new("check the node's log for details"),
     };
     let severity = match cause {
         Cause::Limit | Cause::JitsiPassword => Severity::Warning,
@@ -95,7 +132,8 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         what,
     );
     let seen = format!(
-        "{count} rejections since {}, most recently from {from} at {}; {logins} successful logins in the same period",
+        "{count} rejections since {}, most recently from {from} at {}; {logins} successful logins \
+         in the same period",
         since.shown(),
         at.shown()
     );

@@ -7,6 +7,8 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::plugin;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.domains.iter().flat_map(|domain| {
@@ -34,7 +36,10 @@ fn conflict(node: &str, conflict: &DirectoryConflict) -> Finding {
     let object = format!("user {}", conflict.user);
     Finding::new(code, Severity::Warning, object, conflict.to_string())
         .seen(format!("reported by node {node}"))
-        .mended_by(conflict.fix())
+        .mended_by(Fix::either(
+            conflict.fix(),
+            conflict.fix() + " (run these commands with `kubectl xmpp`)",
+        ))
 }
 
 /// The finding for a call of a node that has failed.
@@ -94,10 +99,23 @@ fn without_offer(domain: &DomainStatus) -> Option<Finding> {
         ..
     } = domain;
     (!without_offer.is_empty() && domain.directory.is_none()).then(|| {
-        let what = format!("{name} offers only SCRAM-SHA-1, but {lack_sha1} users have no SCRAM-SHA-1 credentials: they can log in only if their clients send the user's address in the stream header");
-        Finding::new(Code::MechanismMissing, Severity::Warning, format!("domain {name}"), what)
-            .all_seen(without_offer.clone())
-            .mended_by("set the password of each affected user again with `xmpp user password <name>` (the same password can be reused)")
+        let what = format!(
+            "{name} offers only SCRAM-SHA-1, but {lack_sha1} users have no SCRAM-SHA-1 \
+             credentials: they can log in only if their clients send the user's address in the \
+             stream header"
+        );
+        Finding::new(
+            Code::MechanismMissing,
+            Severity::Warning,
+            format!("domain {name}"),
+            what,
+        )
+        .all_seen(without_offer.clone())
+        .mended_by(
+            Fix::new("set the password of each affected user again with ")
+                .and(plugin("user password <name>"))
+                .and(" (the same password can be reused)"),
+        )
     })
 }
 
@@ -123,7 +141,11 @@ mod tests {
             ("user_renamed", "user ann@a.test")
         );
         let command = r"`xmpp user rename ann@a.test 'o\27neil@a.test'`";
-        assert!(found.fix.ends_with(command), "{}", found.fix);
+        assert!(
+            found.fix.on_hosts.ends_with(command),
+            "{}",
+            found.fix.on_hosts
+        );
     }
 
     #[test]

@@ -4,6 +4,8 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::replace_volume;
 
 /// The least number of syncs for a useful 99th percentile.
 const ENOUGH_SYNCS: u32 = 20;
@@ -19,12 +21,25 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let own = status.health().hanging().map(|it| (&status.name, it));
     own.into_iter().chain(peers).map(|(name, pending)| {
         let what = format!("the disk of {name} is stalled, so {name} is treated as unavailable");
-        let finding = Finding::new(Code::DiskHangs, Severity::Fault, format!("node {name}"), what);
-        finding.seen(pending.to_string()).mended_by(format!(
-            "keep all other members running; repair the disk or volume of node.dir on {name} (check `dmesg`), \
-             and the node resumes automatically; if the disk is permanently lost, run `xmpp cluster remove \
-             {name}`"
-        ))
+        let finding = Finding::new(
+            Code::DiskHangs,
+            Severity::Fault,
+            format!("node {name}"),
+            what,
+        );
+        finding.seen(pending.to_string()).mended_by(
+            Fix::new("keep all other members running")
+                .then(Fix::either(
+                    format!("repair the disk or volume of node.dir on {name} (check `dmesg`)"),
+                    format!("repair the volume or the Kubernetes node of {name}"),
+                ))
+                .and(", and the node resumes automatically")
+                .then("if the disk is permanently lost, run ")
+                .and(Fix::either(
+                    format!("`xmpp cluster remove {name}`"),
+                    replace_volume(name),
+                )),
+        )
     })
 }
 
@@ -45,41 +60,54 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
         Severity::Warning,
         format!("node {}", status.name),
         format!(
-            "disk syncs on {} take longer than the heartbeat interval, which can cause unnecessary elections",
+            "disk syncs on {} take longer than the heartbeat interval, which can cause unnecessary \
+             elections",
             status.name
         ),
     );
     Some(
         finding
             .seen(format!(
-                "the last {} syncs took {} ms (median) and {} ms (99th percentile); the current heartbeat \
-                 interval is {} ms",
+                "the last {} syncs took {} ms (median) and {} ms (99th percentile); the current \
+                 heartbeat interval is {} ms",
                 disk.syncs,
                 ms(disk.sync_p50_us),
                 ms(disk.sync_p99_us),
                 ms(heartbeat_us)
             ))
-            .mended_by(format!(
-                "put node.dir on a faster or dedicated disk{}",
-                timing(disk.sync_p99_us, times.configured_quorum_grace_ms)
-            )),
+            .mended_by(
+                Fix::either(
+                    "put node.dir on a faster or dedicated disk",
+                    "use a storage class with faster disks (spec.storage.storageClassName), or \
+                     stop other programs from writing to these disks",
+                )
+                .and(timing(disk.sync_p99_us, times.configured_quorum_grace_ms)),
+            ),
     )
 }
 
 /// Suggests timeouts for such slow syncs, in the proportions of the defaults and within the valid ranges. The present
 /// grace is not lowered, since the round trips may need it.
-fn timing(sync_us: u64, grace_ms: u64) -> String {
+fn timing(sync_us: u64, grace_ms: u64) -> Fix {
     if sync_us > 500_000 {
-        return String::new();
+        return Fix::default();
     }
     let heartbeat = sync_us.div_ceil(50_000) * 100;
     let election = heartbeat * 3;
-    format!(
-        "; alternatively, accept slower failovers: add this to node.toml on all nodes, and restart them one \
-         at a time:\n[timing]\nheartbeat = \"{heartbeat}ms\"\nelection_min = \"{election}ms\"\nelection_max \
-         = \"{}ms\"\nsilence = \"{}ms\"\nquorum_grace = \"{}ms\"",
-        election * 2,
-        election * 2,
-        (election * 10).max(5_000).max(grace_ms)
-    )
+    let times = [
+        ("heartbeat", heartbeat),
+        ("election_min", election),
+        ("election_max", election * 2),
+        ("silence", election * 2),
+        ("quorum_grace", (election * 10).max(5_000).max(grace_ms)),
+    ];
+
+    let fix = Fix::new("; alternatively, accept slower failovers: ").and(Fix::either(
+        "add this to node.toml on all nodes, and restart them one at a time:\n[timing]",
+        "add this to spec.config.timing of XmppCluster <cluster>:",
+    ));
+    times
+        .into_iter()
+        .map(|(key, ms)| Fix::either(format!("{key} = \"{ms}ms\""), format!("{key}: {ms}ms")))
+        .fold(fix, Fix::below)
 }

@@ -4,12 +4,19 @@ use xmpp_node_api::status::{NodeStatus, TimingStatus};
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.too_far().filter_map(|(peer, round_trip_us)| {
         let timing = status.timing?;
-        let (one, two) = ((&status.name).min(&peer.name), (&status.name).max(&peer.name));
-        let (ms, limit) = (round_trip_us.div_ceil(1_000), timing.round_trip_limit_us / 1_000);
+        let (one, two) = (
+            (&status.name).min(&peer.name),
+            (&status.name).max(&peer.name),
+        );
+        let (ms, limit) = (
+            round_trip_us.div_ceil(1_000),
+            timing.round_trip_limit_us / 1_000,
+        );
         let severity = match status.ready.ok {
             true => Severity::Warning,
             false => Severity::Fault,
@@ -18,7 +25,10 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             Code::RoundTripTooLong,
             severity,
             format!("link {one} - {two}"),
-            format!("the round-trip time between {one} and {two} is {ms} ms, but timing.quorum_grace allows at most {limit} ms"),
+            format!(
+                "the round-trip time between {one} and {two} is {ms} ms, but timing.quorum_grace \
+                 allows at most {limit} ms"
+            ),
         );
         Some(
             finding
@@ -31,7 +41,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     })
 }
 
-fn advice(timing: &TimingStatus, round_trip_us: u64) -> String {
+fn advice(timing: &TimingStatus, round_trip_us: u64) -> Fix {
     // A quarter more, since round trips vary.
     let wanted_us = round_trip_us.saturating_add(round_trip_us / 4);
     let grace_ms = timing
@@ -42,13 +52,23 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> String {
         .div_ceil(timing.round_trip_limit_us.max(1))
         .div_ceil(1_000);
     if seconds > MOST_GRACE_SECONDS {
-        return "no setting supports such a high latency: repair the network, or move the members closer together".to_owned();
+        return Fix::new(
+            "no setting supports such a high latency: repair the network, or move the members \
+             closer together",
+        );
     }
-    format!(
-        "set timing.quorum_grace to \"{seconds}s\" or more in node.toml on all nodes, ensure that every \
-         detach_timeout is at least as long, and restart the nodes one at a time; or move the members closer \
-         together"
+    Fix::either(
+        format!(
+            "set timing.quorum_grace to \"{seconds}s\" or more in node.toml on all nodes, ensure \
+             that every detach_timeout is at least as long, and restart the nodes one at a time"
+        ),
+        format!(
+            "set spec.config.timing.quorum_grace of XmppCluster <cluster> to {seconds}s or more, \
+             and ensure that spec.limits.detachTimeoutSeconds and \
+             spec.clients.detachTimeoutSeconds are at least as long"
+        ),
     )
+    .then("or move the members closer together")
 }
 
 /// A shorter grace allows the same round trip as this one.

@@ -5,12 +5,15 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{command, rescue_pod};
 
 /// This node, if it has stopped; otherwise the members that it knows to differ.
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let finding = |name: &str| {
         let what = format!(
-            "the state of {name} has diverged from the other members, and {name} may hold the only copy of some accepted stanzas"
+            "the state of {name} has diverged from the other members, and {name} may hold the only \
+             copy of some accepted stanzas"
         );
         Finding::new(
             Code::StateDiffers,
@@ -26,23 +29,33 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
                 .seen(format!("{} is treated as unavailable", peer.name))
                 .mended_by(match status.ready.ok {
                     true => removal(&peer.name),
-                    false => format!("run `xmpp doctor` on {} for instructions", peer.name),
+                    false => Fix::either(
+                        format!("run `xmpp doctor` on {} for instructions", peer.name),
+                        format!(
+                            "save the member's stanzas with {}, then follow the instructions in \
+                             the condition Degraded of XmppCluster <cluster>",
+                            rescue_pod(&peer.name)
+                        ),
+                    ),
                 })
         });
         return found.collect();
     };
     let name = &status.name;
+    let recover = Fix::new("choose the state to keep, and run ")
+        .and(command("<pod>", "cluster recover --discard"))
+        .and(" on the member with that state");
     let fix = match divergence.decided {
-        true => format!(
-            "{}\nif no member is serving, choose the state to keep, and run `xmpp cluster recover --discard` \
-             on the member with that state",
-            removal(name)
-        ),
-        false => format!(
-            "on {name}: {RESCUE}\nstart the members that are down, so that a majority can determine the \
-             correct state\nif that fails, choose the state to keep, and run `xmpp cluster recover --discard` \
-             on the member with that state"
-        ),
+        true => removal(name)
+            .below("if no member is serving, ")
+            .and(recover),
+        false => rescue(name)
+            .below(
+                "start the members that are down, so that a majority can determine the correct \
+                 state",
+            )
+            .below("if that fails, ")
+            .and(recover),
     };
     let found = finding(name).seen(divergence.to_string());
     vec![Finding {
@@ -52,21 +65,42 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
 }
 
 /// The same lines from each member, so that a report with several of them has them once.
-fn removal(name: &str) -> String {
-    format!(
-        "on {name}: {RESCUE}\nif the other members are serving, on one of them: xmpp cluster remove {name}; \
-         then on {name}: xmpp cluster join <a member>"
-    )
+fn removal(name: &str) -> Fix {
+    rescue(name)
+        .below("if the other members are serving, ")
+        .and(Fix::either(
+            format!(
+                "on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a \
+                 member>"
+            ),
+            replace_rescued(name),
+        ))
 }
 
 /// The steps by which a member gives up its state, and joins again through the member at this address.
-pub(crate) fn replacement(name: &str, address: &str) -> String {
-    format!(
-        "on {name}: {RESCUE}; then on another member: xmpp cluster remove {name}; then on {name}: xmpp cluster join {address}"
+pub(crate) fn replacement(name: &str, address: &str) -> Fix {
+    rescue(name).then("then ").and(Fix::either(
+        format!(
+            "on another member: xmpp cluster remove {name}; then on {name}: xmpp cluster join \
+             {address}"
+        ),
+        replace_rescued(name),
+    ))
+}
+
+fn rescue(name: &str) -> Fix {
+    Fix::either(
+        format!("on {name}: xmpp rescue <file>"),
+        format!("save the member's stanzas with {}", rescue_pod(name)),
     )
 }
 
-const RESCUE: &str = "xmpp rescue <file>";
+fn replace_rescued(pod: &str) -> String {
+    format!(
+        "replace the member with `kubectl annotate pod {pod} --overwrite \
+         xmppcluster.dev/replace=rescued`"
+    )
+}
 
 #[cfg(test)]
 mod tests {
@@ -97,7 +131,19 @@ mod tests {
             assert_eq!(found.len(), 1, "{found:?}");
             assert_eq!(found[0].object, format!("node {name}"));
             let first = format!("on {name}: xmpp rescue <file>");
-            assert!(found[0].fix.starts_with(&first), "{}", found[0].fix);
+            assert!(
+                found[0].fix.on_hosts.starts_with(&first),
+                "{}",
+                found[0].fix.on_hosts
+            );
+            let in_pod = &found[0].fix.on_kubernetes;
+            assert!(
+                in_pod
+                    .lines()
+                    .next()
+                    .is_some_and(|it| it.contains(&rescue_pod(&name))),
+                "{in_pod}"
+            );
         }
     }
 }

@@ -6,15 +6,33 @@ use xmpp_node_api::time::Timestamp;
 use super::{DAY_MS, EXPIRES_SOON_MS};
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{ANY_POD, command};
 
 /// A warning, since the keys that the node got earlier may still serve.
 pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(|domain| {
         let (name, fault) = (&domain.name, domain.keys_fault.as_ref()?);
-        let what = format!("the token verification keys of {name} cannot be fetched, so tokens signed with a new key are rejected");
-        let finding = Finding::new(Code::TokenKeysUnavailable, Severity::Warning, format!("domain {name}"), what);
-        Some(finding.seen(fault).mended_by("check that every node can reach the key URL and trusts its certificate, or correct the URL; `xmpp \
-         domain list` shows the URL"))
+        let what = format!(
+            "the token verification keys of {name} cannot be fetched, so tokens signed with a new \
+             key are rejected"
+        );
+        let finding = Finding::new(
+            Code::TokenKeysUnavailable,
+            Severity::Warning,
+            format!("domain {name}"),
+            what,
+        );
+        Some(
+            finding.seen(fault).mended_by(
+                Fix::new(
+                    "check that every node can reach the key URL and trusts its certificate, or \
+                     correct the URL",
+                )
+                .then(command(ANY_POD, "domain list"))
+                .and(" shows the URL"),
+            ),
+        )
     })
 }
 
@@ -38,8 +56,15 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
             format!("domain {name}"),
             what,
         )
-        .mended_by(format!(
-            "install a certificate for the domain with `xmpp domain set {name} --certificate-file <file> --key-file <file>`"
+        .mended_by(Fix::either(
+            format!(
+                "install a certificate for the domain with `xmpp domain set {name} \
+                 --certificate-file <file> --key-file <file>`"
+            ),
+            format!(
+                "add {name} to the certificate of spec.tls, or set tls.secretRef in the domain's \
+                 entry of spec.domains of XmppCluster <cluster>"
+            ),
         ))
     })
 }
@@ -49,14 +74,40 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         let (name, end) = (&domain.name, domain.certificate_expires?);
         let left = end.unix_ms().saturating_sub(now.unix_ms());
         let (severity, what) = match left {
-            0 => (Severity::Fault, format!("the certificate of {name} has expired")),
-            1..EXPIRES_SOON_MS => (Severity::Warning, format!("the certificate of {name} expires in {} days", left / DAY_MS)),
+            0 => (
+                Severity::Fault,
+                format!("the certificate of {name} has expired"),
+            ),
+            1..EXPIRES_SOON_MS => (
+                Severity::Warning,
+                format!(
+                    "the certificate of {name} expires in {} days",
+                    left / DAY_MS
+                ),
+            ),
             _ => return None,
         };
-        let finding = Finding::new(Code::CertificateExpiry, severity, format!("domain {name}"), what)
-            .seen(format!("valid until {}", end.shown()))
-            .mended_by(format!("install a renewed certificate with `xmpp domain set {name} --certificate-file <file> --key-file <file>`"));
-        Some(Finding { since: (left == 0).then_some(end), ..finding })
+        let finding = Finding::new(
+            Code::CertificateExpiry,
+            severity,
+            format!("domain {name}"),
+            what,
+        )
+        .seen(format!("valid until {}", end.shown()))
+        .mended_by(Fix::either(
+            format!(
+                "install a renewed certificate with `xmpp domain set {name} --certificate-file \
+                 <file> --key-file <file>`"
+            ),
+            format!(
+                "put a renewed certificate into the Secret that tls.secretRef names in the entry \
+                 {name} of spec.domains of XmppCluster <cluster>"
+            ),
+        ));
+        Some(Finding {
+            since: (left == 0).then_some(end),
+            ..finding
+        })
     })
 }
 

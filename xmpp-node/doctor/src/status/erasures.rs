@@ -4,6 +4,8 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::plugin;
 
 pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let erasures = status.erasures.as_ref()?;
@@ -25,11 +27,16 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
             it.target
         )
     });
-    let fix = format!(
-        "to keep the data, revert the change to the manifest, or run `xmpp erasure cancel {0}` if you do not \
-         use the operator\nto erase the data now, run `xmpp erasure now {0}`",
-        first.target
-    );
+    let target = &first.target;
+    let fix = Fix::either(
+        format!(
+            "to keep the data, revert the change to the manifest, or run `xmpp erasure cancel \
+             {target}` if you do not use the operator"
+        ),
+        "to keep the data, revert the change to XmppCluster <cluster> or its Secrets",
+    )
+    .below("to erase the data now, run ")
+    .and(plugin(&format!("erasure now {target}")));
     let finding = Finding::new(
         Code::ErasurePending,
         Severity::Warning,

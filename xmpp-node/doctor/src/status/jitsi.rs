@@ -5,6 +5,7 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let Some(jitsi) = &status.jitsi else {
@@ -32,7 +33,8 @@ fn ports(status: &NodeStatus) -> Option<Finding> {
         ),
         (
             serves.http.is_none() && !has_websocket,
-            "clients.http_listen and clients.websocket_listen are disabled, but browsers require one of them",
+            "clients.http_listen and clients.websocket_listen are disabled, but browsers require \
+             one of them",
         ),
     ];
     let missing: Vec<String> = missing
@@ -49,8 +51,12 @@ fn ports(status: &NodeStatus) -> Option<Finding> {
             format!("Jitsi cannot use {name}"),
         )
         .all_seen(missing)
-        .mended_by(format!(
-            "on {name}, run `xmpp jitsi listen <address of Jitsi's host>`, then `xmpp disable` and `xmpp enable`"
+        .mended_by(Fix::either(
+            format!(
+                "on {name}, run `xmpp jitsi listen <address of Jitsi's host>`, then `xmpp disable` \
+                 and `xmpp enable`"
+            ),
+            "set spec.jitsi of XmppCluster <cluster>, and the operator opens the ports",
         ))
     })
 }
@@ -71,7 +77,8 @@ fn focus(jitsi: &JitsiStatus) -> Option<Finding> {
 fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
     let connected = || jitsi.videobridges.iter().filter(|it| it.connected);
     if connected().next().is_none() {
-        let what = "no videobridge is connected, so conferences with more than two participants have no audio or video";
+        let what = "no videobridge is connected, so conferences with more than two participants \
+            have no audio or video";
         let user = &jitsi.videobridge_user;
         let finding = Finding::new(
             Code::VideobridgeMissing,
@@ -92,11 +99,19 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         false => Severity::Fault,
     };
     let unseen = |bridge: &Videobridge| {
-        let what = "jicofo cannot use a videobridge because jicofo is not in the room that the videobridge joined";
-        Finding::new(Code::VideobridgeUnseen, severity, format!("videobridge {}", bridge.name), what)
-            .seen(format!("the videobridge is in {}", bridge.brewery))
-            .mended_by("set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for jicofo and the videobridge; if the values already \
-             match, restart jicofo")
+        let what = "jicofo cannot use a videobridge because jicofo is not in the room that the \
+            videobridge joined";
+        Finding::new(
+            Code::VideobridgeUnseen,
+            severity,
+            format!("videobridge {}", bridge.name),
+            what,
+        )
+        .seen(format!("the videobridge is in {}", bridge.brewery))
+        .mended_by(
+            "set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for jicofo and the \
+             videobridge; if the values already match, restart jicofo",
+        )
     };
     // Without jicofo, that finding says it all.
     connected()
@@ -105,8 +120,9 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         .collect()
 }
 
-const CONNECT: &str = "if it is already running, check its log for login errors: XMPP_SERVER must point to port 5222 of the nodes, \
- and XMPP_AUTH_DOMAIN and the password must match the cluster's settings";
+const CONNECT: &str = "if it is already running, check its log for login errors: XMPP_SERVER must \
+    point to port 5222 of the nodes, and XMPP_AUTH_DOMAIN and the password must match the \
+    cluster's settings";
 
 #[cfg(test)]
 mod tests {

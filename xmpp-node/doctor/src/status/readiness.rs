@@ -5,6 +5,8 @@ use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
 use super::reached_again;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{PLAN, config_key};
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     own(status).into_iter().chain(others(status))
@@ -25,53 +27,78 @@ fn own(status: &NodeStatus) -> Option<Finding> {
     Some(finding.seen(state).mended_by(advice(status)))
 }
 
-fn advice(status: &NodeStatus) -> String {
+fn advice(status: &NodeStatus) -> Fix {
     let why = status.ready.reason.as_str();
     let away = || status.peers.iter().filter(|peer| !peer.reachable);
     let mut healths = status.peers.iter().filter_map(|peer| peer.health.as_ref());
-    let fix = match status.role {
-        NodeRole::Uninitialized => {
-            "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <first node>` on the others"
-        }
-        _ if status.draining => {
-            "wait until the node has stopped or left the cluster, or cancel draining with the admin request `drain`"
-        }
-        _ if why == OUTDATED => {
-            "start the members that were running most recently: after they elect a leader, this node automatically rejoins as a new member"
-        }
-        _ if why == reason::DISK_HANGS || status.health().hanging().is_some() => {
-            "repair the disk of node.dir (check `dmesg` for the cause); the node then resumes automatically"
-        }
-        _ if !status.has_quorum() => {
-            "run `xmpp cluster status` on each node to see which members are unreachable"
-        }
-        _ if status.too_far().next().is_some() => {
-            "raise timing.quorum_grace; see the finding `round_trip_too_long`"
-        }
+    match status.role {
+        NodeRole::Uninitialized => Fix::either(
+            "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <first node>` \
+             on the others",
+            PLAN,
+        ),
+        _ if status.draining => Fix::either(
+            "wait until the node has stopped or left the cluster, or cancel draining with the \
+             admin request `drain`",
+            format!("wait until the pod has stopped; {PLAN}"),
+        ),
+        _ if why == OUTDATED => Fix::new(
+            "start the members that were running most recently: after they elect a leader, this \
+             node automatically rejoins as a new member",
+        ),
+        _ if why == reason::DISK_HANGS || status.health().hanging().is_some() => Fix::either(
+            "repair the disk of node.dir (check `dmesg` for the cause)",
+            format!(
+                "repair the volume or the Kubernetes node of {}",
+                status.name
+            ),
+        )
+        .then("the node then resumes automatically"),
+        _ if !status.has_quorum() => Fix::either(
+            "run `xmpp cluster status` on each node to see which members are unreachable",
+            "run `kubectl xmpp status <cluster>` to see which members are unreachable",
+        ),
+        _ if status.too_far().next().is_some() => Fix::new("raise ")
+            .and(config_key("timing.quorum_grace"))
+            .then("see the finding `round_trip_too_long`"),
         _ if why == reason::NO_COMMIT || healths.any(|it| it.hanging().is_some()) => {
-            "repair the disks of the other members, and start any members that are down; run `xmpp cluster \
-             status` to list the affected members"
+            Fix::new("repair the disks of the other members, and start any members that are down")
+                .then("run ")
+                .and(Fix::either(
+                    "`xmpp cluster status`",
+                    "`kubectl xmpp status <cluster>`",
+                ))
+                .and(" to list the affected members")
         }
         // With a quorum, only the link to the leader matters, and a node without that link may not know who leads.
         _ if away()
             .any(|peer| peer.leader || status.leader.is_none() || why == reason::NO_LINK) =>
         {
-            let fixes: Vec<String> = away().map(|peer| reached_again(peer, status)).collect();
-            return fixes.join("\n");
+            away()
+                .map(|peer| reached_again(peer, status))
+                .fold(Fix::default(), Fix::below)
         }
-        _ if why == reason::NO_PROGRESS => {
-            "check the leader's log and load; to move leadership to another member, run `xmpp cluster transfer-leader`"
-        }
+        _ if why == reason::NO_PROGRESS => Fix::new("check the leader's log and load")
+            .then("to move leadership to another member, run ")
+            .and(Fix::either(
+                "`xmpp cluster transfer-leader`",
+                "`kubectl xmpp transfer-leader <cluster>`",
+            )),
         _ if why == reason::NO_CONTACT || why == reason::NOT_REACHED => {
             let (host, port) = (status.address.host(), status.address.port());
-            return format!(
-                "the node can reach a majority, so check again in a few seconds; if the problem persists, \
-                 incoming connections may be blocked: open TCP port {port} to {host}"
-            );
+            Fix::new("the node can reach a majority, so check again in a few seconds")
+                .then("if the problem persists, incoming connections may be blocked: ")
+                .and(Fix::either(
+                    format!("open TCP port {port} to {host}"),
+                    format!(
+                        "check that no NetworkPolicy blocks TCP port {port} between the members"
+                    ),
+                ))
         }
-        _ => "check again in a few seconds; if the problem persists, check the node's log",
-    };
-    fix.to_owned()
+        _ => {
+            Fix::new("check again in a few seconds; if the problem persists, check the node's log")
+        }
+    }
 }
 
 /// The other voters that answer and are not ready. A lost quorum and a hanging disk have findings of their own.
@@ -96,9 +123,15 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                     "{name} reports: {}",
                     reason::explained(&health.ready.reason)
                 ))
-                .mended_by(format!(
-                    "keep all other members running; run `xmpp doctor` on {name} for instructions"
-                )),
+                .mended_by(
+                    Fix::new("keep all other members running")
+                        .then("run ")
+                        .and(Fix::either(
+                            format!("`xmpp doctor` on {name}"),
+                            format!("`kubectl exec {name} -- xmpp doctor`"),
+                        ))
+                        .and(" for instructions"),
+                ),
         )
     })
 }

@@ -5,6 +5,7 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 
 /// Below this number of users, memory depends on traffic rather than on size.
 const SMALL: u32 = 1000;
@@ -21,7 +22,15 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         format!("node {node}"),
         what,
     );
-    let fix = "give the member more memory; if the expected number of users is too high, run `xmpp cluster limits --expected-users COUNT`";
+    let fix = Fix::either(
+        "give the member more memory",
+        "remove or raise spec.resources.limits.memory of XmppCluster <cluster>",
+    )
+    .then("if the expected number of users is too high, ")
+    .and(Fix::either(
+        "run `xmpp cluster limits --expected-users COUNT`",
+        "lower spec.expectedUsers",
+    ));
     Some(finding.seen(evidence).mended_by(fix))
 }
 

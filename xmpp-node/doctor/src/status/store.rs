@@ -4,6 +4,8 @@ use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::{command, plugin, replace_volume};
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     // The database of all members is named once.
@@ -22,38 +24,58 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         StoreState::Failed => (Code::StoreFailed, Severity::Fault),
         StoreState::Gap => (Code::StoreGap, Severity::Fault),
     };
+    let switch = Fix::either(
+        "switch to that server with `xmpp store move postgresql`",
+        "point spec.chat.postgresql of XmppCluster <cluster> to that server",
+    );
+    let accept_gap = command(name, "store accept-gap");
     let fix = match (store.state, store.backend) {
-        (StoreState::Filling, _) => {
-            "no action is required, but do not remove another member until the store has been copied".to_owned()
-        }
-        (StoreState::Gap, StoreBackend::Postgresql) => {
-            "if a restore is running, wait for it to finish. Otherwise, start the database server that has the newest copy, \
-             or switch to that server with `xmpp store move postgresql`. Only if no copy has the missing records, accept \
-             their loss with `xmpp store accept-gap`"
-                .to_owned()
-        }
-        (StoreState::Gap, StoreBackend::Sqlite) => {
-            "start the members that are down; only if none of them can be started, back up the store/damaged directory (if there is one), then accept the loss of the records with `xmpp store accept-gap`"
-                .to_owned()
-        }
-        (_, StoreBackend::Postgresql) => {
-            "repair the PostgreSQL server or the network connection; the store then resumes automatically. If \
-             the server is lost, restore its backup on a new server, and switch to that server with `xmpp store \
-             move postgresql`"
-                .to_owned()
-        }
-        (StoreState::Full, _) => format!(
-            "enlarge the disk of {name}, or set store.dir to another disk; the store then resumes \
-             automatically. To free space by erasing data, see `xmpp erasure list` and the retention settings \
-             of `xmpp chat`"
+        (StoreState::Filling, _) => Fix::new(
+            "no action is required, but do not remove another member until the store has been \
+             copied",
         ),
-        (StoreState::Failed, _) => format!(
-            "fix the reported error; {name} retries automatically, and replaces a damaged file if another \
-             member has a complete store"
+        (StoreState::Gap, StoreBackend::Postgresql) => Fix::new(
+            "if a restore is running, wait for it to finish. Otherwise, start the database server \
+             that has the newest copy, or ",
+        )
+        .and(switch)
+        .and(". Only if no copy has the missing records, accept their loss with ")
+        .and(accept_gap),
+        (StoreState::Gap, StoreBackend::Sqlite) => Fix::new("start the members that are down")
+            .then(
+                "only if none of them can be started, back up the store/damaged directory (if \
+                 there is one), then accept the loss of the records with ",
+            )
+            .and(accept_gap),
+        (_, StoreBackend::Postgresql) => Fix::new(
+            "repair the PostgreSQL server or the network connection; the store then resumes \
+             automatically. If the server is lost, restore its backup on a new server, and ",
+        )
+        .and(switch),
+        (StoreState::Full, _) => Fix::either(
+            format!("enlarge the disk of {name}, or set store.dir to another disk"),
+            "raise spec.storage.size of XmppCluster <cluster>, if the storage class allows volume \
+             expansion",
+        )
+        .then("the store then resumes automatically. To free space by erasing data, see ")
+        .and(plugin("erasure list"))
+        .and(" and the retention settings ")
+        .and(Fix::either("of `xmpp chat`", "in spec.chat")),
+        (StoreState::Failed, _) => Fix::new(format!(
+            "fix the reported error; {name} retries automatically, and replaces a damaged file if \
+             another member has a complete store"
+        ))
+        .and(Fix::either(
+            "",
+            format!("; if the volume is damaged, run {}", replace_volume(name)),
+        )),
+        (StoreState::Slow | StoreState::Complete, _) => Fix::either(
+            format!("give {name} a faster disk, or set store.dir to a dedicated disk"),
+            format!(
+                "check the volume and the Kubernetes node of {name}, or use a storage class with \
+                 faster disks (spec.storage.storageClassName)"
+            ),
         ),
-        (StoreState::Slow | StoreState::Complete, _) => {
-            format!("give {name} a faster disk, or set store.dir to a dedicated disk")
-        }
     };
     let words = match (store.state, store.backend) {
         (StoreState::Gap, StoreBackend::Postgresql) => "is missing records",
@@ -85,7 +107,8 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     let (severity, what) = match journal.used >= journal.most / 10 * 9 {
         true => (
             Severity::Fault,
-            "the journal of pending store writes is full or nearly full; when it is full, new writes are rejected",
+            "the journal of pending store writes is full or nearly full; when it is full, new \
+             writes are rejected",
         ),
         false => (
             Severity::Warning,
@@ -93,9 +116,25 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
         ),
     };
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
-    Some(finding.seen(format!("{} of {} bytes", journal.used, journal.most)).mended_by(
-        "repair the stores (run `xmpp store show` on each member); if the nodes have enough memory, enlarge the journal temporarily with `xmpp cluster limits --budget store=SIZE`; to deliver messages without archiving them, run `xmpp chat enable --without archive`",
-    ))
+    Some(
+        finding
+            .seen(format!("{} of {} bytes", journal.used, journal.most))
+            .mended_by(
+                Fix::new("repair the stores (run ")
+                    .and(command("<pod>", "store show"))
+                    .and(" on each member)")
+                    .then("if the nodes have enough memory, enlarge the journal temporarily with ")
+                    .and(Fix::either(
+                        "`xmpp cluster limits --budget store=SIZE`",
+                        "spec.limits.budgets.store of XmppCluster <cluster>",
+                    ))
+                    .then("to deliver messages without archiving them, ")
+                    .and(Fix::either(
+                        "run `xmpp chat enable --without archive`",
+                        "set spec.chat.archive to false",
+                    )),
+            ),
+    )
 }
 
 #[cfg(test)]
@@ -127,5 +166,23 @@ mod tests {
             ["store_failed", "journal_fills"]
         );
         assert_eq!(codes(StoreState::Slow, 95), ["journal_fills", "store_slow"]);
+    }
+
+    #[test]
+    fn a_gap_is_accepted_only_as_the_last_resort_on_both_platforms() {
+        let gap = StoreStatus {
+            state: StoreState::Gap,
+            backend: StoreBackend::Postgresql,
+            ..StoreStatus::default()
+        };
+        let fix = store(("xmpp-1", &gap)).expect("a finding").fix;
+        for (text, switch) in [
+            (fix.on_hosts, "xmpp store move"),
+            (fix.on_kubernetes, "spec.chat.postgresql"),
+        ] {
+            let steps = ["wait", "newest copy", switch, "Only if", "accept-gap"];
+            let places = steps.map(|it| text.find(it).expect(it));
+            assert!(places.is_sorted(), "{text}");
+        }
     }
 }

@@ -12,6 +12,7 @@ use xmpp_node_client::secret::new_secret;
 use super::failure;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 use xmpp_node_client::nearest::instead;
 
 impl Node {
@@ -250,7 +251,12 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("name: the room service already uses the name {bridge}"),
             )
-            .with_fix("move the rooms to another domain with `xmpp room serve`; or choose another name for the bridge")),
+            .with_fix(managed::either(
+                "move the rooms to another domain with `xmpp room serve`; or choose another name \
+                 for the bridge",
+                "move the rooms to another domain with spec.rooms.domain; or choose another name \
+                 for the bridge",
+            ))),
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_bridge(bridge))
             }
@@ -298,7 +304,9 @@ pub(super) fn not_initialized() -> AdminError {
         ErrorCode::NotInitialized,
         "this node is not in a cluster yet",
     )
-    .with_fix(
-        "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <address>` on the others",
-    )
+    .with_fix(managed::either(
+        "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <address>` on the \
+         others",
+        "`kubectl xmpp plan <cluster>` shows the operator's next step, or why it is waiting",
+    ))
 }

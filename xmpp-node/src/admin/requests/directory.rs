@@ -4,6 +4,7 @@ use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory}
 
 use crate::auth::directory::Directory;
 use crate::node::Node;
+use crate::runtime::managed;
 
 impl Node {
     pub(super) async fn try_directory(
@@ -23,7 +24,10 @@ impl Node {
                 ErrorCode::Conflict,
                 format!("domain: {domain} has no directory"),
             )
-            .with_fix("`xmpp domain set --help` lists the directory options")
+            .with_fix(managed::either(
+                "`xmpp domain set --help` lists the directory options",
+                "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
+            ))
         })?;
         Ok(directory.try_out_in_use().await)
     }

@@ -25,6 +25,7 @@ use crate::auth::domains::address;
 use crate::auth::passwords;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 use crate::security::sealing::{self, SealingError};
 
 impl Node {
@@ -45,7 +46,14 @@ impl Node {
                 .is_some_and(|it| it.subject.is_some());
         if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
             let text = format!("name: password login is disabled for {domain}");
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix("show the login methods with `xmpp domain list`, and change them with `xmpp domain set`"));
+            return Err(
+                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                    "show the login methods with `xmpp domain list`, and change them with `xmpp \
+                     domain set`",
+                    "show the login methods with `xmpp domain list`, and change them in the \
+                     domain's entry of spec.domains of XmppCluster <cluster>",
+                )),
+            );
         }
         let sealed = self
             .sealed_credentials(&address(&name, domain), &password)
@@ -62,8 +70,13 @@ impl Node {
                 .and_then(|it| it.erasure_due);
             return Err(match due {
                 Some(due) => exists(&name).with_fix(format!(
-                    "the user will be erased at {}; free the name with `xmpp erasure now user/{name}`, or restore the user with `xmpp erasure cancel user/{name}`",
-                    due.shown()
+                    "the user will be erased at {}; free the name with `xmpp erasure now \
+                     user/{name}`, or restore the user {}",
+                    due.shown(),
+                    managed::either(
+                        format!("with `xmpp erasure cancel user/{name}`"),
+                        "by adding it to its usersFrom Secret again"
+                    )
                 )),
                 None => exists(&name),
             });
@@ -160,8 +173,13 @@ impl Node {
                 ErrorCode::Unavailable,
                 "name: the cluster has the maximum number of users (clients.users)",
             )
-            .with_fix("remove an unused user, or raise the limit with `xmpp cluster limits --expected-users COUNT` (if \
-                node.toml sets clients.users, raise clients.users there)")),
+            .with_fix(managed::either(
+                "remove an unused user, or raise the limit with `xmpp cluster limits \
+                 --expected-users COUNT` (if node.toml sets clients.users, raise clients.users \
+                 there)",
+                "remove an unused user, or raise spec.expectedUsers of XmppCluster <cluster> (if \
+                 spec.config.clients.users is set, raise that)",
+            ))),
             other => other.map_err(|error| failure(self, error)),
         }
     }

@@ -3,13 +3,16 @@
 
 use std::io;
 
+use crate::runtime::managed;
+
 /// Advice for a file whose content is not what the node wrote.
-pub(super) fn damaged() -> &'static str {
-    crate::runtime::managed::replace_member(
+pub(super) fn damaged() -> String {
+    managed::either(
         "if a majority of the other members is running, save the readable stanzas with `xmpp \
          rescue <file>`, delete log, snapshots and identity.json in the `node.dir` directory, \
          and restart the node; the node rejoins as a new member automatically if `cluster.seeds` \
          is set, otherwise run `xmpp cluster join`",
+        managed::REPLACE_MEMBER,
     )
 }
 

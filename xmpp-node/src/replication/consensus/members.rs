@@ -20,6 +20,7 @@ use xmpp_node_api::status::{NodeId, NodeRole};
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
 use super::{Consensus, ConsensusError, rpc};
+use crate::runtime::managed;
 
 /// How long one change may take.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -130,10 +131,17 @@ impl Consensus {
         if let Some((_, other)) = others.find(|(_, other)| other.peer == member.peer) {
             // Only one of the two would answer at that address.
             let (peer, other) = (member.peer, &other.name);
+            let fix = managed::either(
+                format!(
+                    "set another address with `xmpp listen`; if {other} is permanently lost, run \
+                     `xmpp rescue <file>` on that member's data directory, then run `xmpp cluster \
+                     remove {other}` on a member"
+                ),
+                "the operator removes an obsolete member: `kubectl xmpp plan <cluster>` shows the \
+                 operator's next step, or why it is waiting",
+            );
             return Err(ConsensusError::Taken(format!(
-                "{peer} is the address of {other}: set another address with `xmpp listen`; if \
-                 {other} is permanently lost, run `xmpp rescue <file>` on that member's data \
-                 directory, then run `xmpp cluster remove {other}` on a member"
+                "{peer} is the address of {other}: {fix}"
             )));
         }
         if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {

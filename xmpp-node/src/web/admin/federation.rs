@@ -12,6 +12,7 @@ use xmpp_web::page::{card, rows, when};
 use super::form::{Form, Kind, invalid};
 use super::parts::{ACTION, done, number, report, table, text, url};
 use super::{Admin, Dialog, Page, Routes};
+use crate::runtime::managed;
 
 const SECTION: &str = "/federation";
 const REPORTS: &str = "/federation/reports";
@@ -95,7 +96,11 @@ fn settings(settings: &Federation) -> Markup {
             html! { @if it.reject_strangers { "rejected" } @else if it.mode != FederationMode::Push { "accepted" } },
         ]
     });
-    let none = "Federation is disabled. To enable it, run `xmpp federation enable`, or set `spec.federation` on Kubernetes.";
+    let none = managed::either(
+        "Federation is disabled. To enable it, run `xmpp federation enable`, or set \
+         `spec.federation` on Kubernetes.",
+        "Federation is disabled. To enable it, set `spec.federation`.",
+    );
     let others = [
         ("Open room services", &settings.room_services),
         ("Bridges", &settings.bridges),
@@ -103,7 +108,7 @@ fn settings(settings: &Federation) -> Markup {
     ];
     let others = others.into_iter().filter(|(_, it)| !it.is_empty());
     html! {
-        (table(["Domain", "Mode", "Allowed domains", "Strangers"], domains, none))
+        (table(["Domain", "Mode", "Allowed domains", "Strangers"], domains, &none))
         @if others.clone().next().is_some() { (rows(others.map(|(label, it)| (label, list(it))))) }
     }
 }

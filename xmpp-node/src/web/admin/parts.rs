@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect};
 use maud::{Markup, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{AdminError, Only, Search};
 use xmpp_web::page::with_commands;
 
@@ -165,7 +166,7 @@ pub(super) fn explanation(error: &AdminError) -> Markup {
         .split_once(": ")
         .filter(|(field, _)| !field.contains(' '));
     let message = parts.map_or(&*error.message, |(_, message)| message);
-    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&crate::runtime::managed::advice(fix))) } }
+    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&Platform::current().received(fix))) } }
 }
 
 fn sentence(text: &str) -> Markup {

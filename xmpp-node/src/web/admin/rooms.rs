@@ -13,6 +13,7 @@ use super::parts::{
     ACTION, about, count, number, pager, report, search, search_form, table, text, url,
 };
 use super::{Admin, Page, Routes, Trouble};
+use crate::runtime::managed;
 
 const SECTION: &str = "/rooms";
 
@@ -34,9 +35,11 @@ async fn list(admin: Admin, form: Form) -> Page {
     };
     let is_served = !page.rooms.services.is_empty();
     let none = match page.total {
-        _ if !is_served => {
-            "Chat rooms are disabled. Enable them with `xmpp room serve`, or with `spec.rooms` on Kubernetes."
-        }
+        _ if !is_served => &managed::either(
+            "Chat rooms are disabled. Enable them with `xmpp room serve`, or with `spec.rooms` on \
+             Kubernetes.",
+            "Chat rooms are disabled. Enable them with `spec.rooms`.",
+        ),
         0 => "There are no rooms yet.",
         _ => "No room matches this search.",
     };

@@ -8,6 +8,7 @@ use xmpp_web::page::{Mood, badge, card, rows, with_commands};
 
 use super::parts::{number, table};
 use super::{Admin, Page, Routes, Trouble};
+use crate::runtime::managed;
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/storage", get(show))
@@ -40,8 +41,13 @@ async fn show(admin: Admin) -> Page {
     let budgets = labels.iter().zip(storage.budgets.values());
     let budgets =
         budgets.map(|(label, it)| (label.as_str(), usage(label, it.used, it.limit, bytes)));
+    let about = managed::either(
+        "Each node keeps this data in memory. To raise a budget, run `xmpp cluster limits \
+         --budget`, or set `spec.limits.budgets` on Kubernetes.",
+        "Each node keeps this data in memory. To raise a budget, set `spec.limits.budgets`.",
+    );
     let budgets = html! {
-        p.sub { (with_commands("Each node keeps this data in memory. To raise a budget, run `xmpp cluster limits --budget`, or set `spec.limits.budgets` on Kubernetes.")) }
+        p.sub { (with_commands(&about)) }
         (rows(budgets))
     };
     let main = html! {

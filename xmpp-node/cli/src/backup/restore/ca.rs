@@ -7,6 +7,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::issue::Facts;
 
 use crate::backup::Warning;
+use crate::managed;
 
 /// The CA of the restored node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -62,24 +63,41 @@ impl Outcome {
     }
 
     pub(super) fn warning(self) -> Option<Warning> {
+        const IN_SECRET: &str = "to use that CA, extract it with `xmpp backup ca <place> \
+            <directory>`, and put it into the Secret <cluster>-public-ca before you create the \
+            XmppCluster";
+
         let (problem, fix) = match self {
             Self::Restored | Self::Declined => return None,
             Self::NotInBackup => (
                 "the backup has no domain CA, so this cluster has a new one; clients and bridges that trust only a previous CA will refuse it",
-                "before you invite other hosts, copy the four domain-* files from a previous member into this node's directory; or give clients and bridges the new domain-ca.crt",
+                managed::either(
+                    "before you invite other hosts, copy the four domain-* files from a previous \
+                     member into this node's directory; or give clients and bridges the new \
+                     domain-ca.crt",
+                    "give clients and bridges the new CA from the ConfigMap <cluster>-trust",
+                ),
             ),
             Self::Unused => (
                 "this node's certificate is not from the domain CA in the backup; clients and bridges that trust only that CA will refuse it",
-                "to use that CA, restore on a node prepared with `xmpp init <domain> --for-restore`; if you already did, check the node's log",
+                managed::either(
+                    "to use that CA, restore on a node prepared with `xmpp init <domain> \
+                     --for-restore`; if you already did, check the node's log",
+                    IN_SECRET,
+                ),
             ),
             Self::Unknown => (
                 "cannot read the node's certificate to check whether the domain CA in the backup issued it",
-                "extract the CA with `xmpp backup ca <place> <directory>`; it is restored automatically only on a node prepared with `xmpp init <domain> --for-restore`",
+                managed::either(
+                    "extract the CA with `xmpp backup ca <place> <directory>`; it is restored \
+                     automatically only on a node prepared with `xmpp init <domain> --for-restore`",
+                    IN_SECRET,
+                ),
             ),
         };
         Some(Warning {
             problem: problem.to_owned(),
-            fix: fix.to_owned(),
+            fix,
         })
     }
 }

@@ -7,6 +7,8 @@ use xmpp_node_api::status::NodeStatus;
 use super::cluster;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::PLAN;
 
 /// Finds members of different releases.
 pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
@@ -24,8 +26,9 @@ pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
     let lines = releases
         .iter()
         .map(|(name, version)| format!("{name}: {version}"));
-    Some(finding.all_seen(lines).mended_by(format!(
-        "upgrade the other nodes to {newest}, one at a time, with the leader last"
+    Some(finding.all_seen(lines).mended_by(Fix::either(
+        format!("upgrade the other nodes to {newest}, one at a time, with the leader last"),
+        format!("the operator replaces one pod at a time: {PLAN}"),
     )))
 }
 

@@ -41,7 +41,7 @@ fn without_a_quorum_no_change_of_members_is_advised() {
         }
         findings(&facts([status]))
             .iter()
-            .any(|it| it.fix.contains("xmpp cluster join"))
+            .any(|it| it.fix.on_hosts.contains("xmpp cluster join"))
     };
     assert_eq!([true, false].map(advises), [true, false]);
 }

@@ -109,7 +109,7 @@ fn the_advice_for_a_node_that_is_not_ready_follows_the_cause() {
         let found = findings(&facts([status]));
         let finding = found.iter().find(|it| it.code == "not_ready");
         assert!(
-            finding.is_some_and(|it| it.fix.contains(words)),
+            finding.is_some_and(|it| it.fix.on_hosts.contains(words)),
             "{words}: {finding:?}"
         );
     }
@@ -154,7 +154,11 @@ fn a_long_round_trip_is_told_with_a_grace_that_would_do() {
                 .what
                 .contains(&format!("xmpp1 and xmpp3 is {ms} ms"))
         );
-        assert!(finding.fix.contains(words), "{}", finding.fix);
+        assert!(
+            finding.fix.on_hosts.contains(words),
+            "{}",
+            finding.fix.on_hosts
+        );
     }
 }
 
@@ -178,5 +182,5 @@ fn a_disk_is_slow_by_the_heartbeat_in_force_and_no_advice_lowers_the_grace() {
     assert_eq!(codes(&with_heartbeat(150)), []);
     let finding = only(&with_heartbeat(70), Code::SlowDisk, "node xmpp3");
     assert!(finding.evidence[0].contains("70 ms"), "{finding:?}");
-    assert!(finding.fix.contains("quorum_grace = \"20000ms\""));
+    assert!(finding.fix.on_hosts.contains("quorum_grace = \"20000ms\""));
 }

@@ -5,6 +5,7 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::Names;
+use crate::runtime::managed;
 
 /// Fails if one of these names federates.
 pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {
@@ -17,7 +18,16 @@ pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {
         return Ok(());
     };
     let text = format!("domain: {name} federates, which Jitsi Meet does not support");
-    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-        "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation {command} {name}`"
-    )))
+    Err(
+        AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+            format!(
+                "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation \
+                 {command} {name}`"
+            ),
+            format!(
+                "use a separate domain for Jitsi, such as meet.jitsi, or exclude {name} from \
+                 spec.federation"
+            ),
+        )),
+    )
 }

@@ -3,6 +3,7 @@
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use crate::node::Node;
+use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn link_user(&self, name: &str) -> Result<(), AdminError> {
@@ -10,8 +11,12 @@ impl Node {
         let (local, domain) = user.split_once('@').unwrap_or_default();
         let Some(directory) = self.served(domain).and_then(|it| it.directory.clone()) else {
             let text = format!("name: {domain} has no directory");
-            return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("`xmpp domain set --help` lists the directory options"));
+            return Err(
+                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                    "`xmpp domain set --help` lists the directory options",
+                    "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
+                )),
+            );
         };
         directory.link(&self.streams.users(&directory), local).await
     }
