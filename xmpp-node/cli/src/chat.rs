@@ -66,7 +66,10 @@ impl ChatCommand {
         if must_be_enabled && options::is_off(&before) {
             return Err(Failure::refused(
                 "chat is disabled",
-                "run `xmpp chat enable` with the same options",
+                managed::either(
+                    "run `xmpp chat enable` with the same options",
+                    "set spec.chat of XmppCluster <cluster>",
+                ),
             ));
         }
         let (wanted, kept, text) = match options {
@@ -118,7 +121,11 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
     match status.level.as_ref().filter(|it| it.supported >= needed) {
         _ if status.cluster_id.is_none() => Err(Failure::refused(
             format!("{} is not in a cluster yet", status.name),
-            "run `xmpp cluster initialize` or `xmpp cluster join <host>`",
+            managed::either(
+                "run `xmpp cluster initialize` or `xmpp cluster join <host>`",
+                "`kubectl xmpp plan <cluster>` shows the operator's next step, or why it is \
+                 waiting",
+            ),
         )),
         None => Err(Failure::refused(
             format!(
@@ -198,7 +205,10 @@ fn listen(home: &Home, port: Option<u16>, output: Output) -> Result<Answer, Fail
     let unset = || {
         Failure::refused(
             "no client port is configured",
-            "run `xmpp domain <domain>`, then `xmpp listen <interface>`",
+            managed::either(
+                "run `xmpp domain <domain>`, then `xmpp listen <interface>`",
+                "set spec.clients.enabled of XmppCluster <cluster> to true",
+            ),
         )
     };
     let mut file = NodeFile::open(home)?.ok_or_else(unset)?;

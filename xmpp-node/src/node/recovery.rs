@@ -31,6 +31,7 @@ use super::membership::Removed;
 use super::{Node, WriteBackup};
 use crate::node::settings::Settings;
 use crate::replication::consensus::recovery;
+use crate::runtime::managed;
 use crate::security::identity::Identity;
 use crate::security::sealing;
 use crate::security::tls::authorities;
@@ -138,8 +139,15 @@ impl Node {
         let contact = &self.streams.contact;
         let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
-            unavailable("this node cannot reach a leader that has a quorum")
-                .with_fix("`xmpp cluster status` shows the unreachable members; if a majority is permanently lost, run `xmpp cluster recover`")
+            unavailable("this node cannot reach a leader that has a quorum").with_fix(
+                managed::either(
+                    "`xmpp cluster status` shows the unreachable members; if a majority is \
+                     permanently lost, run `xmpp cluster recover`",
+                    "`kubectl xmpp status <cluster>` shows the unreachable members; if a majority \
+                     is permanently lost, run the command in the condition Degraded of XmppCluster \
+                     <cluster>",
+                ),
+            )
         })?;
         let key = self.streams.sealing.load_full();
         let key = key.ok_or_else(|| unavailable("this node has no sealing key yet"))?;
@@ -225,7 +233,11 @@ impl Node {
                 ErrorCode::AlreadyInitialized,
                 "this node has data, and a restore never overwrites data",
             )
-            .with_fix("restore on an empty node; to empty this node, save its stanzas with `xmpp rescue <file>`, then run `xmpp reset`"));
+            .with_fix(managed::either(
+                "restore on an empty node; to empty this node, save its stanzas with `xmpp rescue \
+                 <file>`, then run `xmpp reset`",
+                "restore into a new XmppCluster with spec.restoreFrom",
+            )));
         }
         let ((database, mut contents), mut input) =
             reading(move || Ok((input::first_lines(&mut *input)?, input))).await?;
@@ -279,9 +291,14 @@ impl Node {
         loop {
             if self.streams.contact.is_open() {
                 let text = "the cluster has a leader and a majority, so it needs no recovery";
-                return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "to remove a permanently lost member, run `xmpp rescue <file>` on that member's data directory, then run `xmpp cluster remove <name>`",
-            ));
+                return Err(
+                    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                        "to remove a permanently lost member, run `xmpp rescue <file>` on that \
+                         member's data directory, then run `xmpp cluster remove <name>`",
+                        "to replace a member whose volume is permanently lost, run `kubectl \
+                         annotate pod <pod> xmppcluster.dev/replace=volume`",
+                    )),
+                );
             }
             // An administrator may prefer this node's state to that of a majority.
             if failed_checks == MAJORITY_CHECKS

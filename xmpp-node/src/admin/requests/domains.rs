@@ -13,6 +13,7 @@ use super::bridges::not_initialized;
 use crate::auth::domains::Served;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;
@@ -227,7 +228,10 @@ impl Node {
                     ErrorCode::Conflict,
                     format!("{field}: {domain} is in use by Jitsi"),
                 )
-                .with_fix("run `xmpp jitsi remove` to remove Jitsi and its domains"))
+                .with_fix(managed::either(
+                    "run `xmpp jitsi remove` to remove Jitsi and its domains",
+                    "remove spec.jitsi from XmppCluster <cluster> to remove Jitsi and its domains",
+                )))
             }
             _ => Ok(()),
         }

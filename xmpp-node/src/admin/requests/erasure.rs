@@ -11,6 +11,7 @@ use crate::auth::domains::address;
 use crate::node::Node;
 use crate::node::status::services::{pending, shown};
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 
 /// The number of commands that are under way at the same time.
 const CONCURRENCY: usize = 16;
@@ -62,8 +63,13 @@ impl Node {
             return Ok(());
         }
         let text = format!("{field}: {domain} is disabled and scheduled for erasure");
-        Err(AdminError::new(ErrorCode::Conflict, text)
-            .with_fix("see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`"))
+        Err(
+            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                "see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`",
+                "see `xmpp erasure list`; to restore the domain, add it to spec.domains of \
+                 XmppCluster <cluster> again",
+            )),
+        )
     }
 
     async fn erase_targets(&self, mut targets: Vec<Target>) -> Result<(), AdminError> {

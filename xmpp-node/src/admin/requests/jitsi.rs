@@ -21,6 +21,7 @@ use xmpp_node_api::admin::{
 use super::domains::taken;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 use crate::security::sealing;
 
 /// All videobridges share one account, and so do all recorders.
@@ -135,7 +136,12 @@ impl Node {
             );
             return conflict(
                 text,
-                "to use other domains, first run `xmpp jitsi remove`, which ends all conferences",
+                &managed::either(
+                    "to use other domains, first run `xmpp jitsi remove`, which ends all \
+                     conferences",
+                    "to use other domains, first remove spec.jitsi from XmppCluster <cluster>, \
+                     which ends all conferences",
+                ),
             );
         }
         let has_rooms = |name: &str| router.room_services().any(|it| it.domain == name);
@@ -175,7 +181,12 @@ impl Node {
             {
                 return conflict(
                     format!("domain: {name} has a directory, {what}"),
-                    "use a separate domain for Jitsi, such as meet.jitsi, or give the domain the same directory settings with `xmpp domain set`",
+                    &managed::either(
+                        "use a separate domain for Jitsi, such as meet.jitsi, or give the domain \
+                         the same directory settings with `xmpp domain set`",
+                        "use a separate domain for Jitsi, such as meet.jitsi, or give the domain \
+                         the same directory settings in spec.domains",
+                    ),
                 );
             }
         }

@@ -8,6 +8,7 @@ pub(super) use xmpp_transfer::rooms::{affiliation, changed, settings};
 use super::normalised;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 
 /// How often a change is made again because an owner has changed the room meanwhile.
 const ATTEMPTS: usize = 3;
@@ -48,7 +49,12 @@ impl Node {
                     "one of these limits has been reached: the maximum number of rooms, 1000 affiliations per room, or the \
                      storage budget for rooms".to_owned(),
                 )
-                .with_fix("remove unused affiliations or rooms, or raise --expected-users or the budget with `xmpp cluster limits`"),
+                .with_fix(managed::either(
+                    "remove unused affiliations or rooms, or raise --expected-users or the budget \
+                     with `xmpp cluster limits`",
+                    "remove unused affiliations or rooms, or raise spec.expectedUsers or \
+                     spec.limits.budgets.muc of XmppCluster <cluster>",
+                )),
                 other => self.level_failure(ConsensusError::Refused(other), Level::ROOM_ADMINISTRATION),
             });
         }
@@ -68,7 +74,10 @@ impl Node {
                 ErrorCode::Conflict,
                 "chat rooms are disabled in this cluster",
             );
-            return Err(error.with_fix("enable chat rooms with `xmpp room serve`"));
+            return Err(error.with_fix(managed::either(
+                "enable chat rooms with `xmpp room serve`",
+                "enable chat rooms with spec.rooms of XmppCluster <cluster>",
+            )));
         };
         let room = router.room(name).filter(|_| !new);
         if room.is_none() && !new {
@@ -108,8 +117,13 @@ impl Node {
                 );
             }
             if service.owners.contains(&address) && *wanted != AffiliationName::Owner {
-                return Err(invalid("is an owner of all rooms")
-                    .with_fix("change the owners of all rooms with `xmpp room serve`"));
+                return Err(
+                    invalid("is an owner of all rooms").with_fix(managed::either(
+                        "change the owners of all rooms with `xmpp room serve`",
+                        "change the owners of all rooms in spec.rooms or spec.roomServices of \
+                         XmppCluster <cluster>",
+                    )),
+                );
             }
             if changes.iter().any(|(other, _)| *other == address) {
                 return Err(

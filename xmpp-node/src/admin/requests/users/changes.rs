@@ -8,6 +8,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn disable_user(
@@ -73,8 +74,13 @@ impl Node {
                 let text = format!(
                     "groups: a group already has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
                 );
-                Err(AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("split the group, or raise the budget with `xmpp cluster limits`"))
+                Err(
+                    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                        "split the group, or raise the budget with `xmpp cluster limits`",
+                        "split the group, or raise spec.limits.budgets.shared_roster of \
+                         XmppCluster <cluster>",
+                    )),
+                )
             }
             other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
         }

@@ -10,6 +10,7 @@ use super::{internal, not_initialized};
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn rename_user(
@@ -104,8 +105,15 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
         RenameObstacle::RoomService(domain) => (
             ErrorCode::Conflict,
             format!("name: the room service {domain} lists {user} as an owner, creator or sender"),
-            format!(
-                "replace {user} with {new} in the settings of that service first, with `xmpp room service set` or in the XmppCluster manifest"
+            managed::either(
+                format!(
+                    "replace {user} with {new} in the settings of that service first, with `xmpp \
+                     room service set` or in the XmppCluster manifest"
+                ),
+                format!(
+                    "replace {user} with {new} in the settings of that service first, in \
+                     spec.rooms or spec.roomServices of XmppCluster <cluster>"
+                ),
             ),
         ),
         RenameObstacle::Jitsi => (
