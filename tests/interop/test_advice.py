@@ -1,5 +1,6 @@
 """Commands and forms name the real cause when a node cannot do what they ask."""
 
+import json
 import os
 import pty
 import subprocess
@@ -70,3 +71,22 @@ def test_forms_warn_about_objects_that_the_manifest_may_define(harness: Harness)
         ]:
             status, _, page = ask(node.web, path, headers=headers)
             assert (status, "XmppCluster chat/xmpp manages this cluster" in page) == (200, has_warning), path
+
+
+def test_a_node_in_a_pod_words_its_fixes_for_the_manifest(harness: Harness) -> None:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = cluster.nodes
+        node.environment = {**node.environment, "XMPP_MANAGED_BY": "XmppCluster chat/calls"}
+        node.start()
+        with pytest.raises(ValueError, match="is not in a cluster yet\nFix: `kubectl xmpp plan calls` shows"):
+            node.printed("user list")
+
+        node.ask("initialize", {"cluster_id": "managed"})
+        cluster.settled()
+        with pytest.raises(ValueError, match=r"Fix: enable chat rooms with spec\.rooms of XmppCluster calls\s*$"):
+            node.printed("room add lobby")
+
+        words = harness.binaries / "xmpp", "--socket", node.socket, "doctor", "--dns", cluster.dns, "-o", "json"
+        done = subprocess.run(words, env=node.environment, capture_output=True, text=True, timeout=CEILING)
+        fixes = {it["code"]: it["fix"] for it in json.loads(done.stdout)["findings"]}
+        assert fixes["few_members"] == "set spec.replicas of XmppCluster calls to 3, 5 or 7"

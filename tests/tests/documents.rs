@@ -1,5 +1,6 @@
 //! Checks the documents: their commands run, their lists are complete, and generated parts are up to date.
 
+mod advice;
 mod commands;
 mod configuration;
 mod doctor;

@@ -1,0 +1,177 @@
+//! Advice that a user of Kubernetes can see must be usable there.
+//!
+//! The tests read the string literals of the programs, and so cover every finding and error, also
+//! those that no other test provokes. A literal is meant only for hosts if it is in the first
+//! argument of `Fix::either` or `managed::either`.
+
+use std::path::Path;
+use std::sync::LazyLock;
+
+use anyhow::{Context as _, Result, ensure};
+use regex::Regex;
+use serde_json::Value;
+use xmpp_doctor::fix::HOST_ONLY;
+
+use super::{read, root};
+
+/// The code that gives advice.
+const SOURCES: [&str; 4] = [
+    "operator/src/plugin",
+    "xmpp-node/cli/src",
+    "xmpp-node/doctor/src",
+    "xmpp-node/src",
+];
+
+/// The beginnings of paths whose texts may name commands for hosts.
+const EXEMPT: &[&str] = &[
+    // A pod refuses these commands, and the refusal names the field to change.
+    "xmpp-node/cli/src/callbridge",
+    "xmpp-node/cli/src/cluster.rs",
+    "xmpp-node/cli/src/enable.rs",
+    "xmpp-node/cli/src/federation/options",
+    "xmpp-node/cli/src/home/",
+    "xmpp-node/cli/src/host",
+    "xmpp-node/cli/src/jitsi/proxy.rs",
+    "xmpp-node/cli/src/jitsi/setup.rs",
+    "xmpp-node/cli/src/join.rs",
+    "xmpp-node/cli/src/reset.rs",
+    "xmpp-node/cli/src/setup.rs",
+    // A pod has no ACME, no invitations for hosts, and no bridges before it joins.
+    "xmpp-node/src/admin/requests/invitation.rs",
+    "xmpp-node/src/node/acme/",
+    "xmpp-node/src/replication/consensus/joining.rs",
+    "xmpp-node/src/security/tls/invitation/",
+    // These name commands, files or released JSON keys as such, not as the steps of a fix.
+    "xmpp-node/cli/src/data/wording.rs",
+    "xmpp-node/cli/src/guess.rs",
+    "xmpp-node/cli/src/help.rs",
+    "xmpp-node/cli/src/support_bundle.rs",
+    "xmpp-node/doctor/src/fix.rs",
+];
+
+#[test]
+fn advice_for_kubernetes_names_no_command_for_hosts() -> Result<()> {
+    let mut wrong = Vec::new();
+    for (file, text) in texts_for_kubernetes()? {
+        let is_exempt = EXEMPT.iter().any(|it| file.starts_with(it));
+        if !is_exempt && HOST_ONLY.iter().any(|it| text.contains(it)) {
+            wrong.push(format!("{file}: {text}"));
+        }
+    }
+
+    ensure!(
+        wrong.is_empty(),
+        "give these texts a form for Kubernetes with `either`:\n{}",
+        wrong.join("\n")
+    );
+    Ok(())
+}
+
+#[test]
+fn advice_names_only_fields_that_an_xmpp_cluster_accepts() -> Result<()> {
+    let crd: Value = serde_saphyr::from_str(&read("charts/xmpp-operator/files/crd.yaml")?)?;
+    let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+    let fields = Regex::new(r"\b(spec|status\.dns)(\.\w+)+")?;
+    let reserved = reserved_keys()?;
+    let is_reserved = |key: &str| {
+        let mut prefixes = reserved.iter().map(|it| format!("{it}."));
+        prefixes.any(|it| format!("{key}.").starts_with(&it))
+    };
+
+    let (mut named, mut wrong) = (0, Vec::new());
+    for (file, text) in texts_for_kubernetes()? {
+        for field in fields.find_iter(&text).map(|it| it.as_str()) {
+            named += 1;
+            let key = field.strip_prefix("spec.config.");
+            if !has_field(schema, field) || key.is_some_and(is_reserved) {
+                wrong.push(format!("{file}: {field}"));
+            }
+        }
+    }
+
+    ensure!(named > 100, "only {named} fields were found in the sources");
+    ensure!(wrong.is_empty(), "unknown fields:\n{}", wrong.join("\n"));
+    Ok(())
+}
+
+#[test]
+fn only_the_first_argument_of_either_is_for_hosts() -> Result<()> {
+    let source = r#"f("a", '"').then(Fix::either(format!("b, {}", g("c", 1)), "d \
+        e")) // "f""#;
+    assert_eq!(literals_for_kubernetes(source)?, ["a", "d e"]);
+    Ok(())
+}
+
+/// The keys and sections that the operator rejects in `spec.config`.
+fn reserved_keys() -> Result<Vec<String>> {
+    let source = read("operator/src/build/overrides.rs")?;
+    let (_, table) = source.split_once("const OWNED").context("no table")?;
+    let (table, _) = table.split_once("];\n").context("no end of the table")?;
+
+    // Each key is followed by its remedy.
+    let literals = literals_for_kubernetes(table)?.into_iter();
+    Ok(literals.step_by(2).collect())
+}
+
+fn has_field(schema: &Value, path: &str) -> bool {
+    let mut at = schema;
+    for name in path.split('.') {
+        match at.get("properties").map(|known| known.get(name)) {
+            Some(Some(field)) => at = field,
+            Some(None) => return false,
+            // A map or a free-form object accepts any key.
+            None => return at["type"] == "object",
+        }
+    }
+    true
+}
+
+/// Each text with the path of its file.
+fn texts_for_kubernetes() -> Result<Vec<(String, String)>> {
+    let mut texts = Vec::new();
+    let mut pending = SOURCES.map(str::to_owned).to_vec();
+    while let Some(path) = pending.pop() {
+        if path.ends_with("tests") || path.ends_with("tests.rs") {
+            continue;
+        }
+
+        if root().join(&path).is_dir() {
+            for entry in root().join(&path).read_dir()? {
+                pending.push(format!("{path}/{}", entry?.file_name().display()));
+            }
+        } else if Path::new(&path).extension().is_some_and(|it| it == "rs") {
+            let source = read(&path)?;
+            let code = source.split("#[cfg(test)]\nmod tests {").next();
+            let literals = literals_for_kubernetes(code.unwrap_or_default());
+            let literals = literals.with_context(|| path.clone())?.into_iter();
+            texts.extend(literals.map(|text| (path.clone(), text)));
+        }
+    }
+    Ok(texts)
+}
+
+fn literals_for_kubernetes(source: &str) -> Result<Vec<String>> {
+    static TOKENS: LazyLock<Regex> = LazyLock::new(|| {
+        let skipped = r##"//[^\n]*|'(?:[^'\\]|\\.)'|r#".*?"#|\br"[^"]*""##;
+        let pattern = format!(r#"(?s){skipped}|"(?:[^"\\]|\\.)*"|\beither\(|[()\[\]{{}},]"#);
+        Regex::new(&pattern).expect("a valid pattern")
+    });
+
+    // For each open bracket, whether the first argument of `either` is being read in it.
+    let mut for_hosts = Vec::new();
+    let mut literals = Vec::new();
+    for token in TOKENS.find_iter(source).map(|it| it.as_str()) {
+        match token {
+            "either(" => for_hosts.push(true),
+            "(" | "[" | "{" => for_hosts.push(false),
+            ")" | "]" | "}" => _ = for_hosts.pop().context("unbalanced brackets")?,
+            "," => for_hosts.last_mut().into_iter().for_each(|it| *it = false),
+            _ if token.starts_with('"') && !for_hosts.contains(&true) => {
+                let lines = token[1..token.len() - 1].split("\\\n");
+                literals.push(lines.map(str::trim_start).collect());
+            }
+            _ => {}
+        }
+    }
+    Ok(literals)
+}
