@@ -9,6 +9,8 @@ use xmpp_node_api::status::NodeStatus;
 use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::steps::command;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let accounts = facts.web_accounts.iter();
@@ -29,8 +31,13 @@ fn detach_timeout(status: &NodeStatus) -> Option<Finding> {
         "node {}: clients.detach_timeout is 60s, as release 0.3.0 set it for Jitsi",
         status.name
     );
-    let fix = "Jitsi's clients now have 60 s by default, so unless you want it for all clients, remove detach_timeout from the \
-               section [clients] of node.toml, and restart one member at a time";
+    let fix = Fix::new(
+        "Jitsi's clients now have 60 s by default, so unless you want it for all clients, remove ",
+    )
+    .and(Fix::either(
+        "detach_timeout from the section [clients] of node.toml, and restart one member at a time",
+        "spec.clients.detachTimeoutSeconds from XmppCluster <cluster>",
+    ));
     let (code, object) = (Code::LeftoverDetachTimeout, "key clients.detach_timeout");
     let finding = Finding::new(code, Severity::Notice, object, what);
     Some(finding.seen(evidence).mended_by(fix))
@@ -48,9 +55,9 @@ fn web_account(node: &str, account: &WebAccount) -> Option<Finding> {
         WebRole::Admin => "admin",
     };
     let what = format!("the web account {name} is not replicated, and backups do not include it");
-    let fix = format!(
-        "to move it into the cluster with its password, run `xmpp web set {name} --role {role}` on a node that has the account"
-    );
+    let fix = Fix::new("to move it into the cluster with its password, run ")
+        .and(command(node, &format!("web set {name} --role {role}")))
+        .and(Fix::either(" on a node that has the account", ""));
     let (code, object) = (Code::LeftoverWebAccount, format!("web account {name}"));
     let finding = Finding::new(code, Severity::Notice, object, what);
     let evidence = format!("node {node}: the account is only in this node's password file");
