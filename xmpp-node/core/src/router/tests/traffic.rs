@@ -1,7 +1,7 @@
 //! Random traffic at the released levels must lead to the states that those releases reach, after every entry.
 //!
 //! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for levels 0 to 4, with the type names
-//! of that commit, commit b94adc5 for level 5, and commit bfe4ffb for level 6.
+//! of that commit, commit b94adc5 for level 5, and for level 6, commit bfe4ffb with the present names of levels.
 
 mod chat;
 mod level_6;
@@ -323,7 +323,7 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_3() {
 
 #[test]
 fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_4() {
-    let expected = ["", ""];
+    let expected = ["769657ddb04ea1b5", "f210d7e7379fa266"];
     assert_eq!([false, true].map(|has_chat| run(6, has_chat)), expected);
 }
 

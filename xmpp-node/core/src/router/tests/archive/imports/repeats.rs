@@ -161,8 +161,7 @@ fn lists_of_bookmarks_are_merged_and_none_removes_anything() {
 #[test]
 fn a_full_group_costs_a_user_none_of_its_other_groups() {
     let mut chat = Chat::new();
-    // They would compare all users after each command.
-    chat.harness.twins = None;
+    let mut imports = Vec::new();
     for number in 0..=MEMBERS {
         let user = jid(&format!("u{number}@example.test"));
         let new = NewUser {
@@ -171,13 +170,21 @@ fn a_full_group_costs_a_user_none_of_its_other_groups() {
             is_disabled: false,
             most: 2000,
         };
-        chat.import(Import::User(user.clone(), new.into()));
+        imports.push(Import::User(user.clone(), new.into()));
         let groups = ["all".to_owned(), format!("own{number}")];
-        chat.import(Import::Add(
+        imports.push(Import::Add(
             user,
             Part::Groups(Membership::new("", groups).expect("in bounds")),
         ));
     }
+
+    // All commands go into one entry, because the harness checks every user after each entry.
+    let encode = |import: Import| Command::from(import).encode();
+    let commands: Vec<Bytes> = imports.into_iter().map(encode).collect();
+    let first = chat.harness.next_request(1);
+    let header = chat.harness.header(1, first, commands.len() as u32);
+    chat.harness.chunk(header, &commands);
+
     let last = shared_roster::membership(&chat.harness.router, "u1000@example.test");
     assert_eq!(last.expect("it has groups").groups, ["own1000"]);
 }
