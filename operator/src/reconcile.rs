@@ -57,6 +57,7 @@ mod conflicts;
 mod create;
 mod disruption;
 mod domains;
+mod done;
 mod erasure;
 mod error;
 mod federation;
@@ -359,37 +360,6 @@ impl ReconcileContext<'_> {
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
         self.view.leader().filter(|_| started)
-    }
-}
-
-impl Done {
-    /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the reconciliation.
-    #[expect(
-        clippy::result_large_err,
-        reason = "it passes on what the steps return"
-    )]
-    fn note<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
-        match result {
-            Err(ReconcileError::Api(error)) if error.is_refusal() => {
-                let refused = (error.reason().to_owned(), error.to_string());
-                self.refused.get_or_insert(refused);
-                Ok(None)
-            }
-            other => other.map(Some),
-        }
-    }
-
-    const fn changed(&self) -> bool {
-        self.applied.changed
-            || self.step
-            || self.bridges.changed
-            || self.domains.changed
-            || self.users.changed
-            || self.rooms.changed
-            || self.chat.changed
-            || self.limits.changed
-            || self.federation.changed
-            || self.web.changed
     }
 }
 

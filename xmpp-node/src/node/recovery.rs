@@ -7,35 +7,33 @@
 //! stanzas with it. A backup locks the state only while it is cloned, and may hold as much memory as the
 //! state has until it is read.
 
+mod backup;
 mod input;
 
-use std::io::{self, BufRead, Write};
-use std::sync::{Arc, PoisonError};
+use std::io::{self, BufRead};
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
-use tokio::runtime::Handle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use xmpp_core::modules::store::journal;
-use xmpp_core::router::{Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_node_api::backup::{Contents, DomainCa, Label};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::backup::{Contents, DomainCa};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::status::{DIFFERS, OUTDATED};
-use xmpp_node_api::time::Timestamp;
-use xmpp_node_api::version::VERSION;
 
 use self::input::{reading, sealing_key};
+use super::Node;
 use super::membership::Removed;
-use super::{Node, WriteBackup};
 use crate::node::settings::Settings;
 use crate::replication::consensus::recovery;
 use crate::runtime::managed;
 use crate::security::identity::Identity;
 use crate::security::sealing;
 use crate::security::tls::authorities;
-use crate::store::backup::{Destination, Position};
+use crate::store::backup::Destination;
 use crate::store::embedded::Embedded;
 use crate::store::gap::Gap;
 use crate::store::s3::presign::hex;
@@ -121,101 +119,6 @@ impl Recovery {
 }
 
 impl Node {
-    /// Makes a backup with everything that was accepted before this call. The result writes it, and blocks on its output. `after` asks
-    /// for an incremental backup.
-    pub(crate) async fn backup(&self, after: Option<String>) -> Result<WriteBackup, AdminError> {
-        let unavailable = |text: &str| AdminError::new(ErrorCode::Unavailable, text);
-        let one = Arc::clone(&self.backups).try_lock_owned();
-        let one = one.map_err(|_| {
-            unavailable("a backup is already running on this node")
-                .with_fix("wait for that backup to finish")
-        })?;
-        if self.consensus.members().is_empty() {
-            return Err(AdminError::new(
-                ErrorCode::NotInitialized,
-                "this node is not in a cluster yet, so there is nothing to back up",
-            ));
-        }
-        let contact = &self.streams.contact;
-        let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
-        caught_up.map_err(|_| {
-            unavailable("this node cannot reach a leader that has a quorum").with_fix(
-                managed::either(
-                    "`xmpp cluster status` shows the unreachable members; if a majority is \
-                     permanently lost, run `xmpp cluster recover`",
-                    "`kubectl xmpp status <cluster>` shows the unreachable members; if a majority \
-                     is permanently lost, run the command in the condition Degraded of XmppCluster \
-                     <cluster>",
-                ),
-            )
-        })?;
-        let key = self.streams.sealing.load_full();
-        let key = key.ok_or_else(|| unavailable("this node has no sealing key yet"))?;
-        let store = Arc::clone(&self.streams.store);
-        let incomplete = |fault: &str| {
-            unavailable(&format!(
-                "no member has a complete store to back up: the store {fault}"
-            ))
-            .with_fix(
-                "check `xmpp store show` on each member, and run `xmpp doctor` for instructions",
-            )
-        };
-        let rows = store.contents().await.map_err(|fault| incomplete(&fault))?;
-        let domain_ca = self.domain_ca().await;
-        let (router, applied) = {
-            let router = self.streams.applied.router();
-            // The state may be some entries ahead, but it is never behind.
-            (router.clone(), *self.streams.applied.index().borrow())
-        };
-        let (increment, cursor) = match after
-            .filter(|_| router.level() >= Level::INCREMENTAL_BACKUPS)
-        {
-            Some(after) => {
-                let answer = store
-                    .increment(Position::of(&router, &key), &key, &after)
-                    .await;
-                let (increment, cursor) = answer.ok_or_else(|| incomplete("does not answer"))?;
-                (Some(increment), cursor)
-            }
-            None => (None, 0),
-        };
-        let contents = Contents {
-            label: Label {
-                made: Timestamp::now(),
-                domain: router.domain().to_owned(),
-                level: router.level().0,
-                release: VERSION.to_owned(),
-            },
-            cluster: router.cluster().to_owned(),
-            applied,
-            bridges: router.bridges().count() as u64,
-            users: router
-                .users()
-                .filter(|(_, user)| !user.is_temporary())
-                .count() as u64,
-            waiting: router.queued(),
-            // The store may have been switched on a moment ago.
-            store: journal(&router)
-                .settings()
-                .map(|_| rows.unwrap_or_default()),
-            sealing_key: Secret::new(hex(key.expose())),
-            domain_ca,
-            increment,
-        };
-        // With a store, the state is taken again after the rows.
-        let (router, runtime) = (
-            contents.store.is_none().then_some(router),
-            Handle::current(),
-        );
-        Ok(Box::new(move |out: &mut dyn Write| {
-            let _one = one;
-            writeln!(out, "{}", serde_json::to_string(&contents)?)?;
-            let router = router.map_or_else(|| store.write_backup(&runtime, cursor, out), Ok)?;
-            router.write_snapshot(out)?;
-            out.flush()
-        }))
-    }
-
     /// Makes this empty node a new cluster with the content of a backup, and with this `id` if there is one. Returns when
     /// the node is about to start again.
     pub(crate) async fn restore(
@@ -318,21 +221,6 @@ impl Node {
             }
             sleep(CHECK_PERIOD).await;
         }
-    }
-
-    /// A backup without the CA is better than none, so a fault is only logged.
-    async fn domain_ca(&self) -> Option<DomainCa> {
-        let dir = self.settings.tls.ca_dir()?.to_owned();
-        let read = tokio::task::spawn_blocking(move || authorities::backup::export(&dir))
-            .await
-            .ok()?;
-        read.inspect_err(|error| {
-            tracing::warn!(
-                error = format!("{error:#}"),
-                "the backup lacks the domain CA"
-            )
-        })
-        .ok()
     }
 
     async fn begin_recovery(&self, how: Recovery) {
