@@ -4,6 +4,7 @@
 //! byte. This module does not know which addresses are served.
 
 mod bare;
+mod nodeprep;
 mod parts;
 mod precis;
 mod url;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use self::bare::BareJid;
 pub(crate) use self::bare::JidMap;
+pub use self::nodeprep::{changed_by_nodeprep, nodeprep};
 pub(crate) use self::url::percent_encoded;
 pub use self::url::url_localpart;
 

@@ -263,4 +263,6 @@ impl Level {
     pub const MERGED_SECTIONS: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
+    /// No user or room gets a name that apps cannot tell from an existing one.
+    pub const CONFUSABLE_NAMES: Self = V0_5;
 }
