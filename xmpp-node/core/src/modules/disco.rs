@@ -79,10 +79,11 @@ impl Module for Discovery {
                 };
                 // Clients trust a stanza id only if the JID that gave it announces them (XEP-0359).
                 let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
+                let items = (cx.level() >= Level::DISCOVERY_FEATURES).then_some(ns::DISCO_ITEMS);
                 query.children([
                     identity("account", kind, None),
                     identities(&cx.describe(Entity::User(user))),
-                    features([ns::DISCO_INFO].into_iter().chain(ids)),
+                    features([ns::DISCO_INFO].into_iter().chain(items).chain(ids)),
                     features(cx.features(Entity::User(user))),
                 ])
             }
@@ -149,6 +150,7 @@ fn announced(router: &Router, domain: &str) -> Vec<&'static str> {
     let modules = super::descriptions().filter(|it| it.since <= router.level());
     let mut features: Vec<&str> = modules.flat_map(|it| it.features).copied().collect();
     features.extend(router.features(Entity::Server(domain)));
+    features.extend((router.level() >= Level::DISCOVERY_FEATURES).then_some(ns::CAPABILITIES));
     features.sort_unstable();
     features
 }

@@ -5,6 +5,7 @@
 //! | sends available presence | subscribed contacts, and all available clients of the user including itself |
 //! | sends it for the first time | the same; the client then gets what waited for the user, the presence of contacts, and pending subscription requests |
 //! | sends presence to a JID (directed presence) | that JID; it also gets unavailable presence when the client goes |
+//! | probes a contact | the client gets the contact's presence, if its user is subscribed to it |
 //! | sends unavailable presence, or its session ends | subscribed contacts, the other clients of the user, and JIDs that got directed presence; also the client itself if it said so |
 //!
 //! A session that waits to be resumed keeps its presence. The server asks bridges and other servers for the presence
@@ -16,9 +17,11 @@
 //! only the fact that the client is available is stored.
 
 mod directed;
+mod probes;
 mod state;
 
 pub(super) use self::directed::{directed_by, directed_to, forget_directed};
+use self::probes::{answer_probe, probe};
 pub(super) use self::state::Availability;
 use self::state::State;
 use super::{blocking, roster};
@@ -55,7 +58,12 @@ impl Module for Presence {
             return None;
         }
         let client = cx.jid_of(sender)?;
+        let is_probe = || stanza.stanza_type().as_deref() == Some("probe");
         match stanza.to() {
+            Some(to) if cx.level() >= Level::CLIENT_PROBES && is_probe() => {
+                answer_probe(cx, &to, (sender, &client));
+                Some(Outcome::Handled)
+            }
             Some(to) => directed::record(cx, (sender, &client), &to, stanza)
                 .err()
                 .map(Outcome::Error),
@@ -330,22 +338,6 @@ fn catch_up(cx: &mut Effects<'_>, (session, client): Client<'_>) {
         cx.send(session, request);
     }
     send_all(cx, user, (session, client), Some(session));
-}
-
-/// Sends the presence of a contact to a client. A bridge or another server is asked for it.
-fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Client<'_>) {
-    let own = client.bare_str();
-    match cx.local_user(contact) {
-        Some(other) => {
-            if is_available(cx, other)
-                && roster::is_subscribed(cx, own, other)
-                && !blocking::are_apart(cx, own, contact)
-            {
-                send_all(cx, other, (session, client), None);
-            }
-        }
-        None => send_to(cx, contact, &presence_of("probe", client.as_str(), contact)),
-    }
 }
 
 /// Sends the presences of all clients of a user to one session.

@@ -90,6 +90,12 @@ impl Module for Rosters {
                     .and_then(|it| requests::set(cx, user, &it))
                     .into(),
             ),
+            // RFC 6121, 2.3.3.
+            (Target::Other(_), ("set", "query", ns::ROSTER))
+                if cx.level() >= Level::FOREIGN_ROSTER_ERROR =>
+            {
+                Some(Outcome::Error(StanzaCondition::Forbidden))
+            }
             _ => None,
         }
     }

@@ -76,7 +76,7 @@ pub(super) fn record(
         }
         Some("unavailable") => drop(cx.change_session(THIS, session, |it| it.directed.remove(to))),
         Some("error") => {}
-        // Probes are sent by servers, not by clients (RFC 6121, 4.3).
+        // Only a probe is left, below `Level::CLIENT_PROBES`.
         Some(_) => return Err(StanzaCondition::BadRequest),
     }
     Ok(())

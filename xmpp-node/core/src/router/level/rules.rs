@@ -265,4 +265,10 @@ impl Level {
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.
     pub const CONFUSABLE_NAMES: Self = V0_5;
+    /// A client can probe the presence of a contact.
+    pub const CLIENT_PROBES: Self = V0_5;
+    /// A change of another user's roster gets `forbidden`.
+    pub const FOREIGN_ROSTER_ERROR: Self = V0_5;
+    /// A domain lists the feature of entity capabilities, and an account that of `disco#items`.
+    pub const DISCOVERY_FEATURES: Self = V0_5;
 }

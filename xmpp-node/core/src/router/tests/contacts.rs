@@ -373,6 +373,36 @@ fn an_address_below_a_bridge_is_a_contact_as_others_are() {
 }
 
 #[test]
+fn rfc_6121_4_3_a_client_that_probes_sees_only_what_it_is_subscribed_to() {
+    let mut place = Place::new();
+    for to in (1..=Level::CLIENT_PROBES.0).map(Level) {
+        place.harness.propose(1, &Command::Raise { to });
+    }
+    let probe = |place: &mut Place, to: &str| {
+        place.heard(0);
+        place.presence(0, to, "probe");
+        place.heard(0)
+    };
+    place.available(0);
+    place.available(1);
+    assert_eq!(probe(&mut place, &bare(1)), [""; 0]);
+    assert_eq!(probe(&mut place, &format!("nobody@{DOMAIN}")), [""; 0]);
+
+    place.presence(0, &bare(1), "subscribe");
+    place.presence(1, &bare(0), "subscribed");
+    assert_eq!(
+        probe(&mut place, &bare(1)),
+        [format!("presence {}", full(1))]
+    );
+
+    place.harness.detach(2, session(1), place.streams[1], true);
+    assert_eq!(
+        probe(&mut place, &bare(1)),
+        [format!("presence {} unavailable", bare(1))]
+    );
+}
+
+#[test]
 fn a_probe_by_somebody_who_is_not_subscribed_shows_nothing() {
     let mut place = Place::new();
     place.available(0);

@@ -224,6 +224,29 @@ fn rfc_6121_4_5_2_a_client_gets_its_own_unavailable_presence() {
 }
 
 #[test]
+fn rfc_6121_2_3_3_a_change_of_another_roster_is_forbidden_whether_or_not_the_user_exists() {
+    let mut place = Place::new();
+    let client = place.client("u", "r");
+    let change = "<query xmlns='jabber:iq:roster'><item jid='c@example.test'/></query>";
+    for to in ["v@example.test", "nobody@example.test"] {
+        let answer = place.ask_at(client, to, "set", change);
+        assert!(answer.contains("<forbidden "), "{answer}");
+    }
+}
+
+#[test]
+fn xep_0115_7_the_domain_lists_capabilities_and_an_account_lists_items() {
+    let mut place = Place::new();
+    let client = place.client("u", "r");
+    let info = "<query xmlns='http://jabber.org/protocol/disco#info'/>";
+    for (to, feature) in [(DOMAIN, "caps"), ("u@example.test", "disco#items")] {
+        let answer = place.ask_at(client, to, "get", info);
+        let feature = format!("<feature var='http://jabber.org/protocol/{feature}'/>");
+        assert_eq!(answer.matches(&feature).count(), 1, "{answer}");
+    }
+}
+
+#[test]
 fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
     let mut place = Place::new();
     let client = place.client("u", "r");

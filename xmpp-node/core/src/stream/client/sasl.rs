@@ -13,7 +13,7 @@ use crate::jid::Jid;
 use crate::ns;
 use crate::router::Level;
 use crate::scram::{ClientFirst, Exchange, Mechanism, ScramError};
-use crate::stream::{Action, Anonymous, Directory, FoundUser};
+use crate::stream::{Action, Anonymous, Directory, FoundUser, failed};
 
 /// A mechanism that may be offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,6 +104,11 @@ impl ClientStream {
     ) -> Result<State, StreamError> {
         if element.ns() == ns::SASL2 && self.offers_sasl2() {
             return self.authenticate2(element, out);
+        }
+        if element.is("enable", ns::SM) || element.is("resume", ns::SM) {
+            // XEP-0198, 3 and 5. Counting it bounds the answers to an unauthenticated peer.
+            out.push(Action::Write(failed("unexpected-request")));
+            return self.count_failure();
         }
         if element.ns() != ns::SASL {
             return Err(StreamError::new(StreamCondition::NotAuthorized));

@@ -42,6 +42,11 @@ impl ClientStream {
         let failure = element("failure").ns(self.namespace()).child(content);
         out.push(Action::Write(failure.into()));
         self.sasl2 = None;
+        self.count_failure()
+    }
+
+    /// Lets the client try again, unless it has failed too often.
+    pub(super) fn count_failure(&mut self) -> Result<State, StreamError> {
         self.failures += 1;
         if self.failures >= MAX_FAILURES {
             return Err(StreamError::new(StreamCondition::PolicyViolation)

@@ -571,6 +571,20 @@ fn xep_0352_4_2_a_client_says_whether_somebody_looks_at_it() {
 }
 
 #[test]
+fn xep_0198_3_enable_before_authentication_fails_and_the_stream_stays_open() {
+    let enable = "<enable xmlns='urn:xmpp:sm:3'/>";
+    let mut run = Run::new(false);
+    run.send(HEADER);
+    for _ in 1..MAX_FAILURES {
+        assert_eq!(
+            run.send(enable),
+            crate::stream::failed("unexpected-request")
+        );
+    }
+    assert!(run.send(enable).contains("<policy-violation "));
+}
+
+#[test]
 fn xep_0198_a_session_is_resumed_or_a_resource_bound_instead() {
     let mut run = Run::authenticated();
     let out = run.send("<enable xmlns='urn:xmpp:sm:3'/>");
