@@ -10,6 +10,8 @@ mod domains;
 mod federation;
 mod health;
 mod level;
+#[cfg(feature = "v0_5")]
+mod names;
 mod node_id;
 mod overridden;
 mod peer;
@@ -39,6 +41,8 @@ pub use self::federation::{
 };
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
+#[cfg(feature = "v0_5")]
+pub use self::names::UnusableName;
 pub use self::node_id::{NodeId, NodeIdError};
 pub use self::overridden::OverriddenKey;
 pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
@@ -142,6 +146,10 @@ pub struct NodeStatus {
     /// The pending erasures, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasures: Option<crate::admin::ErasureStatus>,
+    /// Up to 20 users and rooms whose names most apps cannot use.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unusable_names: Vec<UnusableName>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

@@ -93,6 +93,8 @@ pub fn sample(number: u64) -> NodeStatus {
         jitsi: None,
         store: None,
         erasures: None,
+        #[cfg(feature = "v0_5")]
+        unusable_names: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
         size: None,

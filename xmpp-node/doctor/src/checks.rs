@@ -9,6 +9,7 @@ mod directories;
 mod dns;
 mod federation;
 mod leftovers;
+mod names;
 mod nodes;
 mod ports;
 mod trial;
@@ -32,6 +33,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(cluster::findings(facts));
     found.extend(clocks::findings(facts));
     found.extend(trial::findings(facts));
+    found.extend(names::findings(facts));
     found.extend(web_apps::findings(facts));
     found.extend(leftovers::findings(facts));
     let mut merged: Vec<Finding> = Vec::new();

@@ -121,6 +121,8 @@ codes! {
     ServersRefused = "servers_refused", "A node rejected remote servers in the last 15 minutes because of a certificate, the policy, a stream error or a limit.";
     FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
+    NameConfusable = "name_confusable", "Most apps cannot tell the names of two users or two rooms apart.";
+    NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";

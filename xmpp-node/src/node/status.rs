@@ -6,6 +6,7 @@ mod capacity;
 pub(crate) mod federation;
 mod health;
 mod last_backup;
+mod names;
 pub(crate) mod services;
 
 use std::collections::HashMap;
@@ -249,6 +250,7 @@ impl Node {
             )
         };
         let budgets = budgets(&self.streams.applied.router());
+        let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
             id: NodeId(local.id),
@@ -296,6 +298,7 @@ impl Node {
             capacities: self.capacities(health.store.as_ref()),
             store: health.store,
             erasures: self.erasure_status(),
+            unusable_names,
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),
