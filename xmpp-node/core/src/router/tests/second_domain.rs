@@ -15,6 +15,8 @@ pub(super) struct Twins {
     routers: [Router; 2],
     namesakes: BTreeSet<String>,
     requests: u64,
+    /// See [`Self::shared_sessions_with_errors`].
+    may_differ: bool,
 }
 
 impl Twins {
@@ -27,6 +29,7 @@ impl Twins {
             routers: [router.clone(), router],
             namesakes: BTreeSet::new(),
             requests: 0,
+            may_differ: false,
         }
     }
 
@@ -34,6 +37,11 @@ impl Twins {
         let Ok(command) = postcard::from_bytes::<Command<'_>>(encoded) else {
             return;
         };
+        if self.may_differ {
+            return;
+        }
+
+        let shared = self.shared_sessions_with_errors();
         let namesake = match command {
             Command::PutUser { name, .. } | Command::BindTemporary { username: name, .. }
                 if !name.contains('@') =>
@@ -120,7 +128,29 @@ impl Twins {
                 .expect("readable");
         }
         self.requests += further;
-        self.compare(&command);
+
+        self.may_differ = shared
+            .iter()
+            .any(|id| self.routers[1].session(*id).is_none());
+        if !self.may_differ {
+            self.compare(&command);
+        }
+    }
+
+    /// The connections of shared bridges whose queues hold an error from the first domain. When one
+    /// ends, the sender's address chooses the next connection, and the twins have different ones.
+    fn shared_sessions_with_errors(&self) -> Vec<SessionId> {
+        let router = &self.routers[1];
+        let has_error = |session: &Session| {
+            let mut items = session.queue.after(0);
+            items.any(|it| it.stanza.from().as_deref() == Some(OTHER))
+        };
+        router
+            .bridges()
+            .filter(|(_, bridge)| bridge.sessions().count() > 2)
+            .flat_map(|(_, bridge)| bridge.sessions())
+            .filter(|id| router.session(*id).is_some_and(has_error))
+            .collect()
     }
 
     fn compare(&self, command: &Command<'_>) {
