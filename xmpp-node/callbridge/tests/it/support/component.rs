@@ -90,7 +90,12 @@ impl Component {
 
     /// The condition of the stream error that ends the stream.
     pub async fn stream_error(&mut self) -> String {
-        let element = self.element().await;
+        // The side-car asks for a confirmation of the last stanzas on a timer.
+        let mut element = self.element().await;
+        while pong(&element).is_some() {
+            element = self.element().await;
+        }
+
         assert!(element.is("error", ns::STREAMS), "{:?}", element.bytes());
         let (name, _) = element.children().next().expect("a condition");
         let condition = name.to_owned();
