@@ -39,6 +39,11 @@ pub(crate) enum Event<'a> {
     Renamed(BareJid<'a>, &'a Renames),
     /// A user who existed has got a new password.
     PasswordChanged(BareJid<'a>),
+    /// Follows [`Self::PasswordChanged`] if an administrator has set the password of just this user.
+    PasswordAssigned(BareJid<'a>),
+    /// An account may have another holder now, so all that its former credentials have opened must
+    /// end. Its sessions end after this event.
+    HandedOver(BareJid<'a>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
     /// The route of a pair has given up, which repeats while stanzas are sent there. Without `local`, users or a bridge are about to
@@ -130,6 +135,10 @@ pub(crate) struct RoomIq<'a> {
 pub(crate) enum Fact<'a> {
     /// This client is available.
     Available(SessionId),
+    /// A setting or a room grants something to whoever has this name.
+    Privileged(BareJid<'a>),
+    /// The user of this name was removed or renamed, and nobody has got the name since.
+    Vacated(BareJid<'a>),
     /// New messages of this room are stored.
     StoresMessages(BareJid<'a>),
     /// This room has stored messages.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::router::LargeMap;
 
 /// Pairs of the old and the new bare JID of a user. No JID is in two pairs.
@@ -21,6 +21,8 @@ pub enum RenameObstacle {
     OtherDomain,
     /// A user has the new name.
     Taken,
+    /// Apps cannot tell the new name from that of this user.
+    Confusable(Jid),
     /// An administrator has invited somebody under the new name.
     Invited,
     /// The erasure of the user is pending.

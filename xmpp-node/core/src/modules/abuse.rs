@@ -131,6 +131,7 @@ impl Module for Abuse {
                     clients.iter().all(|it| it.resource() != Some(resource))
                 });
             }
+            Event::HandedOver(user) => push::unregister(cx, user, |_| true),
             Event::Unavailable(session, None) if has_former_password(cx, session) => {
                 if let Some(client) = cx.jid_of(session)
                     && let Some(user) = client.entity()

@@ -4,16 +4,20 @@
 //! revocation by generation work as for all users.
 
 pub mod local_accounts;
+mod reasons;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use self::local_accounts::Mark;
+pub use self::reasons::DisabledBy;
 use super::erasure::{self, Step, Target};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Merged, Router, checksum, checksum_numbers};
+use crate::router::{
+    Added, ConfigureError, Effects, Level, Merged, Router, checksum, checksum_numbers,
+};
 use crate::scram::Hash;
 
 #[derive(Clone, Copy)]
@@ -24,7 +28,8 @@ const THIS: Accounts = Accounts(());
 /// What is known of a user's log-in.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// Who has disabled it. A disabled user keeps all that it has, and its messages wait.
+    /// The strongest of its [reasons](Self::reasons), if it is disabled. A disabled user keeps all
+    /// that it has, and its messages wait.
     pub disabled: Option<DisabledBy>,
     /// What identifies it in the directory of its domain, if it belongs to that. A new password from an administrator ends this.
     pub subject: Option<Box<str>>,
@@ -32,23 +37,18 @@ pub struct Account {
     pub lacks: Option<Hash>,
     /// Who may take it over, if it is not linked to a directory.
     pub mark: Merged<Mark>,
-}
-
-/// Who has disabled a user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum DisabledBy {
-    /// The user has left the directory. It is enabled when it is admitted again, or gets a password.
-    Directory,
-    /// Only an administrator can enable it.
-    Administrator,
-    /// Its erasure is pending. It is enabled when that is cancelled.
-    Erasure,
+    /// One bit for each of its other reasons.
+    pub further_reasons: Added<{ Level::DISABLED_REASONS.0 }, u8>,
+    /// Whether an administrator has enabled this local account although the directory's entry with
+    /// its name is closed.
+    pub is_exempt: Added<{ Level::DISABLED_REASONS.0 }, bool>,
 }
 
 /// The commands of this module. Each names a user by its bare JID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// The directory knows a user, who is added if it does not exist.
+    /// The directory knows a user, who is added if it does not exist. An account that gets another
+    /// subject may have changed hands, so all that its former credentials have opened ends.
     Admit {
         /// The user.
         user: Jid,
@@ -65,6 +65,15 @@ pub enum Command {
     Enable(Jid),
     /// Ends the session with this full JID.
     EndSession(Jid),
+    /// Like [`Self::Admit`], for an account whose holder is known to stay the same.
+    Reidentify {
+        /// The user.
+        user: Jid,
+        /// Its [`Account::subject`] at present.
+        expected: Box<str>,
+        /// That from now on.
+        subject: Box<str>,
+    },
 }
 
 /// The account of the user with this bare JID, if it exists.
@@ -123,8 +132,19 @@ impl Stored for Account {
             subject,
             lacks,
             mark: _,
+            further_reasons,
+            is_exempt,
         } = self;
-        disabled.map_or(0, |it| 1 + it as u64)
+        let strongest = match disabled {
+            None => 0,
+            // The two bits above those of the other reasons belong to `lacks`.
+            Some(DisabledBy::Import) => 1 << 4,
+            Some(other) => 1 + *other as u64,
+        };
+
+        strongest
+            ^ (u64::from(**is_exempt) << 5)
+            ^ (u64::from(**further_reasons) << 8)
             ^ lacks.map_or(0, |it| 4 << it as u64)
             ^ subject.as_deref().map_or(0, checksum)
     }
@@ -139,20 +159,24 @@ impl Module for Accounts {
     type Command = Command;
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        let level = cx.level();
         match event {
             Event::PasswordChanged(user) => {
                 set_lacking(cx, user, None);
                 cx.change_user(THIS, user, |it| {
                     it.subject = None;
-                    it.disabled.take_if(|by| *by == DisabledBy::Directory);
+                    if level < Level::DISABLED_REASONS {
+                        it.lift(DisabledBy::Directory, level);
+                    }
                 });
+            }
+            Event::PasswordAssigned(user) => {
+                cx.change_user(THIS, user, |it| it.overrule(DisabledBy::Directory, level));
             }
             Event::Erasure(Target::User(user), step) => match (user.entity(), step) {
                 (Some(user), Step::Suspend) => disable(cx, user, DisabledBy::Erasure),
                 (Some(user), Step::Resume) => {
-                    cx.change_user(THIS, user, |it| {
-                        it.disabled.take_if(|by| *by == DisabledBy::Erasure)
-                    });
+                    cx.change_user(THIS, user, |it| it.lift(DisabledBy::Erasure, level));
                 }
                 (None, _) | (_, Step::Erase) => {}
             },
@@ -161,6 +185,7 @@ impl Module for Accounts {
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        let level = cx.level();
         match command {
             Command::Admit {
                 user,
@@ -169,23 +194,18 @@ impl Module for Accounts {
                 most,
             } => {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
-                match cx.user_state(THIS, user) {
-                    None => {
-                        cx.put_user(user, &[], most)?;
-                        // A comparison adds users long before they log in.
-                        cx.emit(Event::Provisioned(user));
-                    }
-                    Some(_) if cx.is_anonymous(user) => return Err(ConfigureError::Exists),
-                    // Two devices may log in for the first time at once.
-                    Some(it) if it.subject != expected && it.subject.as_ref() != Some(&subject) => {
-                        return Err(ConfigureError::Changed);
-                    }
-                    Some(_) => {}
-                }
-                cx.change_user(THIS, user, |it| {
-                    it.subject = Some(subject);
-                    it.disabled.take_if(|by| *by == DisabledBy::Directory);
-                });
+                admit(cx, user, expected.as_deref(), subject, most)?;
+            }
+            Command::Reidentify { .. } if level < Level::ACCOUNT_HANDOVER => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::Reidentify {
+                user,
+                expected,
+                subject,
+            } => {
+                let user = registered(cx, &user)?;
+                link(cx, user, Some(&*expected), subject)?;
             }
             Command::Disable(user, by) => {
                 let user = registered(cx, &user)?;
@@ -194,7 +214,11 @@ impl Module for Accounts {
             Command::Enable(user) => {
                 let user = registered(cx, &user)?;
                 erasure::cancel(cx, &Target::User(user.to_jid()));
-                cx.change_user(THIS, user, |it| it.disabled = None);
+                cx.change_user(THIS, user, |it| {
+                    for reason in it.reasons() {
+                        it.overrule(reason, level);
+                    }
+                });
             }
             Command::EndSession(client) => {
                 let session = || {
@@ -208,6 +232,23 @@ impl Module for Accounts {
             }
         }
         Ok(())
+    }
+
+    /// An administrator's reason may have hidden that of a pending erasure.
+    fn level_raised(cx: &mut Effects<'_>) {
+        let level = cx.level();
+        if level != Level::DISABLED_REASONS {
+            return;
+        }
+
+        let pending = erasure::schedule(cx).iter().map(|(it, _)| it.clone());
+        for target in pending.collect::<Vec<_>>() {
+            if let Target::User(user) = &target
+                && let Some(user) = user.entity()
+            {
+                cx.change_user(THIS, user, |it| it.add_reason(DisabledBy::Erasure, level));
+            }
+        }
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, account: Account) {
@@ -225,23 +266,74 @@ pub(super) fn registered<'a>(router: &Router, jid: &'a Jid) -> Result<BareJid<'a
     user.ok_or(ConfigureError::Unknown)
 }
 
-pub(super) fn disable(cx: &mut Effects<'_>, user: BareJid<'_>, by: DisabledBy) {
-    // The cause that is hardest to lift stays.
-    let rank = |by: &DisabledBy| match by {
-        DisabledBy::Directory => 0,
-        DisabledBy::Erasure => 1,
-        DisabledBy::Administrator => 2,
+fn admit(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    expected: Option<&str>,
+    subject: Box<str>,
+    most: u32,
+) -> Result<(), ConfigureError> {
+    let Some(account) = cx.user_state(THIS, user) else {
+        cx.put_user(user, &[], most)?;
+        // A comparison adds users long before they log in.
+        cx.emit(Event::Provisioned(user));
+        return link(cx, user, None, subject);
     };
+    if cx.is_anonymous(user) {
+        return Err(ConfigureError::Exists);
+    }
+
+    let changes_hands = account.subject.as_ref() != Some(&subject);
+    link(cx, user, expected, subject)?;
+
+    if changes_hands && cx.level() >= Level::ACCOUNT_HANDOVER {
+        cx.emit(Event::HandedOver(user));
+        cx.revoke(user);
+    }
+    Ok(())
+}
+
+/// Replaces the subject `expected`, and lifts the reason of the directory.
+fn link(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    expected: Option<&str>,
+    subject: Box<str>,
+) -> Result<(), ConfigureError> {
+    // Two devices may log in for the first time at once.
+    let present = cx
+        .user_state(THIS, user)
+        .and_then(|it| it.subject.as_deref());
+    if present != expected && present != Some(&*subject) {
+        return Err(ConfigureError::Changed);
+    }
+
+    let level = cx.level();
     cx.change_user(THIS, user, |it| {
-        it.disabled = it.disabled.into_iter().chain([by]).max_by_key(rank);
+        it.subject = Some(subject);
+        it.lift(DisabledBy::Directory, level);
+        it.set_exempt(false, level);
     });
+    Ok(())
+}
+
+/// Adds a reason, and ends the sessions of the user.
+pub(super) fn disable(cx: &mut Effects<'_>, user: BareJid<'_>, by: DisabledBy) {
+    let level = cx.level();
+    let by = match by {
+        DisabledBy::Import => DisabledBy::of_import(level),
+        other => other,
+    };
+
+    cx.change_user(THIS, user, |it| it.add_reason(by, level));
     cx.revoke(user);
 }
 
-/// Reverts what an administrator or an import has disabled.
+/// Lifts the reason of an import.
 pub(super) fn enable(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    let level = cx.level();
     cx.change_user(THIS, user, |it| {
-        it.disabled.take_if(|by| *by == DisabledBy::Administrator)
+        it.lift(DisabledBy::of_import(level), level)
     });
 }
 

@@ -183,6 +183,8 @@ impl Module for Devices {
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         if matches!(event, Event::Restored) {
             end_all_tokens(cx);
+        } else if let Event::HandedOver(user) = event {
+            cx.change_user(THIS, user, |known| known.devices.clear());
         } else if let Event::Bound(session) = event
             && let Some(client) = cx.jid_of(session)
             && let Some((user, resource)) = client.entity().zip(client.resource())

@@ -6,7 +6,7 @@
 //!
 //! | Target | Out of service means |
 //! |---|---|
-//! | user | It is disabled. Messages to it wait. |
+//! | user | It is disabled, and what it has published is hidden. Messages to it wait. |
 //! | room service | Occupants are sent out, and stanzas are refused. Its domain stays taken. |
 //! | domain | Nodes admit no client there. All its users are pending too. |
 //! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
@@ -106,6 +106,18 @@ pub fn is_suspended(router: &Router, domain: &str) -> bool {
     }
 }
 
+/// Whether the erasure of a user is pending.
+#[must_use]
+pub fn is_pending(router: &Router, user: BareJid<'_>) -> bool {
+    let schedule = schedule(router);
+    schedule.count() > 0 && schedule.get(&Target::User(user.to_jid())).is_some()
+}
+
+/// Whether nobody may read what a user has published.
+pub(super) fn is_hidden(router: &Router, user: BareJid<'_>) -> bool {
+    router.level() >= Level::HIDDEN_PENDING_USERS && is_pending(router, user)
+}
+
 /// Whether this pending room service was the default one.
 #[must_use]
 pub fn was_default_service(router: &Router, domain: &str) -> bool {
@@ -200,8 +212,7 @@ impl Module for Erasure {
         old: BareJid<'_>,
         _: BareJid<'_>,
     ) -> Option<RenameObstacle> {
-        let pending = schedule(router).get(&Target::User(old.to_jid()));
-        pending.map(|_| RenameObstacle::PendingErasure)
+        is_pending(router, old).then_some(RenameObstacle::PendingErasure)
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {

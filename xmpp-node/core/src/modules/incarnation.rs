@@ -18,7 +18,7 @@ pub use self::rename::{Command, rename_obstacle};
 use super::{roster, store};
 use crate::jid::{BareJid, Jid};
 pub use crate::module::RenameObstacle;
-use crate::module::{Event, Module, Renames, Stored};
+use crate::module::{Event, Fact, Module, Renames, Stored};
 use crate::router::{ConfigureError, Effects, LargeMap, Level, Router, checksum, checksum_numbers};
 
 #[derive(Clone, Copy)]
@@ -217,6 +217,12 @@ impl Module for Incarnations {
 
     fn old_jid<'a>(router: &'a Router, user: BareJid<'_>) -> Option<BareJid<'a>> {
         router.state(THIS).sweep.renames.old_jid(user)
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Vacated(user)
+            if router.account(user).is_none() && was_removed(router, user.as_str()))
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {

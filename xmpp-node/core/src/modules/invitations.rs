@@ -23,8 +23,8 @@ pub use self::links::{PAGE_PATH, TokenHash, base_url, page_url};
 pub use self::table::{Invitation, Kind, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
 use super::roster::{self, Subscription};
 use super::{abuse, accounts, blocking, erasure, incarnation};
-use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Event, Iq, Module, Outcome, RenameObstacle};
+use crate::jid::{BareJid, Jid, nodeprep};
+use crate::module::{Envelope, Event, Fact, Iq, Module, Outcome, RenameObstacle};
 use crate::ns;
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, User};
 use crate::stanza::{RoutedStanza, Stanza};
@@ -126,22 +126,39 @@ pub(super) fn keep_reset(cx: &mut Effects<'_>, user: BareJid<'_>, before: u32, a
 ///
 /// # Errors
 /// [`ConfigureError::Changed`] if it is for another user or domain, and [`ConfigureError::Exists`] if the name is taken or reserved.
+/// [`ConfigureError::Confusable`] if the invitee has chosen a name that not all apps can use.
 pub fn check_user(
     router: &Router,
     invitation: &Invitation,
     user: BareJid<'_>,
     now: u64,
 ) -> Result<(), ConfigureError> {
+    let checks_nodeprep = router.level() >= Level::CONFUSABLE_NAMES;
+    let is_taken =
+        router.account(user).is_some() || checks_nodeprep && router.confusable_user(user).is_some();
+
     match invitation.user() {
-        Some(named) if named == user => Ok(()),
-        None if user.domain() == invitation.address.domain() => {
-            match router.account(user).is_some() || is_reserved(router, user.as_str(), now) {
-                true => Err(ConfigureError::Exists),
-                false => Ok(()),
-            }
+        Some(named) if named != user => Err(ConfigureError::Changed),
+        Some(_) if is_taken && invitation.kind != Kind::Reset => Err(ConfigureError::Exists),
+        Some(_) => Ok(()),
+        None if user.domain() != invitation.address.domain() => Err(ConfigureError::Changed),
+        None if checks_nodeprep && nodeprep(user.local()).as_deref() != Some(user.local()) => {
+            Err(ConfigureError::Confusable)
         }
-        _ => Err(ConfigureError::Changed),
+        None if is_taken
+            || is_reserved(router, user.as_str(), now)
+            || is_privileged(router, user) =>
+        {
+            Err(ConfigureError::Exists)
+        }
+        None => Ok(()),
     }
+}
+
+/// Whether a name would come with rights that were meant for somebody else.
+fn is_privileged(router: &Router, user: BareJid<'_>) -> bool {
+    router.level() >= Level::NAMES_IN_SETTINGS
+        && (table(router).inviters.contains(user.as_str()) || router.holds(Fact::Privileged(user)))
 }
 
 /// Whether a removed user had this name, or an administrator has invited somebody under it or has granted it privileges in a room service.
@@ -205,9 +222,15 @@ impl Module for Invitations {
             }
             // Any of them may have been spent or revoked since the backup.
             Event::Restored => cx.change_state(THIS, |it| it.retain(|_| false)),
+            Event::HandedOver(user) => cx.change_state(THIS, |it| it.remove_all_of(user.as_str())),
             Event::DomainChanged(domain) if !cx.is_local(domain) => {
+                let forgets_names = cx.level() >= Level::NAMES_IN_SETTINGS;
                 cx.change_state(THIS, |it| {
                     it.inviters.remove(domain);
+                    if forgets_names {
+                        it.inviters
+                            .retain(|it| BareJid::of(it).is_none_or(|it| it.domain() != domain));
+                    }
                     it.retain(|it| it.address.domain() != domain);
                 });
             }
@@ -284,7 +307,14 @@ fn create(
         accounts::registered(cx, &address)?;
     } else if generation.is_some() {
         return Err(ConfigureError::Exists);
+    } else if cx.level() >= Level::CONFUSABLE_NAMES
+        && address
+            .entity()
+            .is_some_and(|it| cx.confusable_user(it).is_some())
+    {
+        return Err(ConfigureError::Confusable);
     }
+
     let invitation = Invitation {
         kind: if is_reset { Kind::Reset } else { Kind::Account },
         address,

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{presence, roster};
+use super::{erasure, presence, roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Stored, Target};
@@ -78,6 +78,7 @@ impl Module for LastActivity {
             _ if presence::is_available(cx, user) => {
                 Outcome::Result(query.attr("seconds", 0).empty())
             }
+            _ if erasure::is_hidden(cx, user) => Outcome::Error(StanzaCondition::ItemNotFound),
             0 => Outcome::Error(StanzaCondition::ItemNotFound),
             at => Outcome::Result(
                 query

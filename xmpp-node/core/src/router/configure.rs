@@ -40,6 +40,9 @@ pub enum ConfigureError {
     /// More waits than a new limit would allow, or what is to be removed is still needed.
     #[error("the object is still in use")]
     InUse,
+    /// Apps that prepare addresses by nodeprep would take the name for another one.
+    #[error("many apps cannot tell this name from another one")]
+    Confusable,
 }
 
 impl Router {

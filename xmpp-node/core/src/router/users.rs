@@ -16,8 +16,8 @@ use std::ops::Deref;
 use super::digest::tagged;
 use super::merged;
 use super::{
-    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Offline,
-    Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
+    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, ConfigureError, Context, Level,
+    Offline, Router, SealedSecret, SessionId, checksum, checksum_numbers, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -230,6 +230,17 @@ impl Router {
         self.users.lasting()
     }
 
+    /// Another user whose name apps cannot tell from this one, which need not exist.
+    #[must_use]
+    pub fn confusable_user(&self, jid: BareJid<'_>) -> Option<Jid> {
+        self.users.names().confusable_with(jid)
+    }
+
+    /// The users whose names nodeprep changes, each with its [`Self::confusable_user`].
+    pub fn irregular_users(&self) -> impl Iterator<Item = (BareJid<'_>, Option<Jid>)> {
+        self.users.names().irregular()
+    }
+
     /// The user with a bare JID.
     pub(crate) fn account(&self, jid: BareJid<'_>) -> Option<&User> {
         self.users.get(jid)
@@ -267,7 +278,25 @@ impl Router {
         user.sessions.get(address.resource()?).copied()
     }
 
+    /// Executes an administrator's command that adds a user or sets a password.
     pub(super) fn put_user(
+        &mut self,
+        name: &str,
+        expected: u32,
+        sealed: &[u8],
+        most: u32,
+        context: &mut Context,
+    ) -> Result<(), ConfigureError> {
+        self.put_credentials(name, expected, sealed, most, context)?;
+
+        let existing = self.jid_named(name).filter(|_| expected > 0);
+        if let Some(user) = existing.as_ref().and_then(Jid::entity) {
+            self.emit(Event::PasswordAssigned(user), context);
+        }
+        Ok(())
+    }
+
+    fn put_credentials(
         &mut self,
         name: &str,
         expected: u32,
@@ -290,6 +319,12 @@ impl Router {
             (_, 0) => return Err(ConfigureError::Exists),
             _ if present != expected => return Err(ConfigureError::Changed),
             _ => {}
+        }
+        if present == 0
+            && self.level >= Level::CONFUSABLE_NAMES
+            && self.confusable_user(name).is_some()
+        {
+            return Err(ConfigureError::Confusable);
         }
         if present == 0 && self.users.lasting() >= most as usize {
             return Err(ConfigureError::Full);

@@ -13,7 +13,7 @@ mod rename;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
@@ -160,12 +160,27 @@ impl Node {
             .await
     }
 
+    /// The error for [`ConfigureError::Confusable`].
+    fn confusable_name(&self, name: &str) -> AdminError {
+        let user = address(name, &self.settings.domain);
+        let other =
+            BareJid::of(&user).and_then(|it| self.streams.applied.router().confusable_user(it));
+        confusable(
+            "name",
+            &user,
+            other.as_ref().map_or("an existing user", Jid::as_str),
+        )
+    }
+
     async fn configure_user(&self, name: &str, command: &Command<'_>) -> Result<(), AdminError> {
         if self.consensus.members().is_empty() {
             return Err(not_initialized());
         }
         match self.consensus.configure(command).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
+            Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
+                Err(self.confusable_name(name))
+            }
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
                 Err(self.unknown_user(name).await)
             }
@@ -212,6 +227,14 @@ fn exists(name: &str) -> AdminError {
     .with_fix(
         "set a new password with `xmpp user password`, or remove the user with `xmpp user remove`",
     )
+}
+
+fn confusable(field: &str, name: &str, other: &str) -> AdminError {
+    let text = format!(
+        "{field}: many apps cannot tell {name} from {other}, and would mix up their messages"
+    );
+    AdminError::new(ErrorCode::Conflict, text)
+        .with_fix("choose another name, or rename the existing user with `xmpp user rename`")
 }
 
 fn internal(error: SealingError) -> AdminError {

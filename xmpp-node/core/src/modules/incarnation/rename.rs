@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{THIS, begin, complete_renames, sweep_for, visit};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Module, RenameObstacle};
-use crate::router::{ConfigureError, Effects, Router, User, each, first};
+use crate::router::{ConfigureError, Effects, Level, Router, User, each, first};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,8 +55,23 @@ fn check<'a>(
     if router.account(new).is_some() {
         return Err(RenameObstacle::Taken);
     }
+    if router.level() >= Level::CONFUSABLE_NAMES
+        && let Some(other) = confusable_user(router, old, new)
+    {
+        return Err(RenameObstacle::Confusable(other));
+    }
+
     let obstacle = first!(router, M => M::rename_obstacle(router, old, new));
     obstacle.map_or(Ok((old, new)), Err)
+}
+
+/// A user, other than the renamed one, whose name apps cannot tell from the new name.
+fn confusable_user(router: &Router, old: BareJid<'_>, new: BareJid<'_>) -> Option<Jid> {
+    let found = router.confusable_user(new)?;
+    match found.entity() == Some(old) {
+        true => router.confusable_user(old),
+        false => Some(found),
+    }
 }
 
 pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
@@ -69,6 +84,7 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
     let (old, new) = check(cx, &user, &new).map_err(|obstacle| match obstacle {
         RenameObstacle::Unknown | RenameObstacle::OtherDomain => ConfigureError::Unknown,
         RenameObstacle::Taken | RenameObstacle::Invited => ConfigureError::Exists,
+        RenameObstacle::Confusable(_) => ConfigureError::Confusable,
         RenameObstacle::PendingErasure | RenameObstacle::RoomService(_) | RenameObstacle::Jitsi => {
             ConfigureError::InUse
         }

@@ -185,6 +185,11 @@ impl Table {
     /// Removes all that a later user of the same name must not inherit.
     pub(super) fn forget(&mut self, user: &str) {
         self.inviters.remove(user);
+        self.remove_all_of(user);
+    }
+
+    /// Removes the reset of a user, and the invitations that the user has created.
+    pub(super) fn remove_all_of(&mut self, user: &str) {
         for hash in self.by_owner.remove(user).unwrap_or_default().0 {
             self.remove(hash);
         }

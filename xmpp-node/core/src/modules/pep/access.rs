@@ -5,7 +5,7 @@ use super::directory::{Node, bare};
 use super::{PepError, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::{blocking, roster};
+use crate::modules::{blocking, erasure, roster};
 use crate::router::Router;
 
 /// Stands for somebody who asks through a room, and so is nobody's contact.
@@ -28,6 +28,7 @@ pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader:
             .copied()
             .unwrap_or_else(by_model)
             && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
+            && !erasure::is_hidden(router, owner)
 }
 
 /// A node for somebody who may read it. For a stranger, a closed node is like a missing one: else it would show that its user exists.
@@ -43,7 +44,9 @@ pub(super) fn readable<'a>(
     }
     let is_outcast = node.affiliations.contains_key(bare(reader));
     Err(match node.config.access {
-        _ if !roster::is_subscribed(router, bare(reader), owner) => {
+        _ if !roster::is_subscribed(router, bare(reader), owner)
+            || erasure::is_hidden(router, owner) =>
+        {
             StanzaCondition::ItemNotFound.into()
         }
         Access::Roster if !is_outcast => {

@@ -15,6 +15,7 @@ use super::reading::Rows;
 use super::{PepError, Request, avatar, directory};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
+use crate::modules::erasure;
 use crate::router::{Effects, Router};
 use crate::tag::{Child, checked, first_tag, parsed};
 use crate::xml::{Xml, element};
@@ -123,6 +124,8 @@ pub(super) fn get(
 ) -> Result<Xml, PepError> {
     let all = directory(router, owner);
     let card = all.node("").and_then(|it| it.items.last());
+    let card =
+        card.filter(|_| bare(reader) == owner.as_str() || !erasure::is_hidden(router, owner));
     let card = card.map(|it| rows.text(all.collection(), &it.payload));
     let photo = avatar::visible(router, owner, reader).map(|(media_type, item)| {
         let data = rows.text(all.collection(), &item.payload);

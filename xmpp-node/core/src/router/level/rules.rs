@@ -261,6 +261,14 @@ impl Level {
 impl Level {
     /// Six sections of release 0.4 are stored as parts of the modules that use them.
     pub const MERGED_SECTIONS: Self = V0_5;
+    /// Each reason for a disabled account is kept and lifted separately.
+    pub const DISABLED_REASONS: Self = V0_5;
+    /// Linking an account to a person ends all that its former credentials have opened.
+    pub const ACCOUNT_HANDOVER: Self = V0_5;
+    /// Settings forget removed users, and nobody can choose a name that a setting has.
+    pub const NAMES_IN_SETTINGS: Self = V0_5;
+    /// Nobody can read what a user has published while the erasure of that user is pending.
+    pub const HIDDEN_PENDING_USERS: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.

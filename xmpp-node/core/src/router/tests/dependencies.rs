@@ -31,7 +31,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shared_roster", "accounts"),
     ("roster", "blocking federation shared_roster"),
     ("presence", "blocking roster"),
-    ("last_activity", "presence roster"),
+    ("last_activity", "erasure presence roster"),
     ("caps", "presence roster"),
     ("remote_presence", "caps federation presence roster"),
     ("strangers", "blocking federation presence roster"),
@@ -53,7 +53,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("retraction", "archive muc offline store"),
     (
         "pep",
-        "blocking caps disco federation muc offload presence private_xml roster store",
+        "blocking caps disco erasure federation muc offload presence private_xml roster store",
     ),
     ("upload", "disco erasure shares store"),
     (

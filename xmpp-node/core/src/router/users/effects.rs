@@ -38,7 +38,7 @@ impl Effects<'_> {
     ) -> Result<(), ConfigureError> {
         let expected = self.account(user).map_or(0, User::generation);
         self.router
-            .put_user(user.as_str(), expected, sealed, most, self.context)
+            .put_credentials(user.as_str(), expected, sealed, most, self.context)
     }
 
     /// Removes a user with all that it has, if it exists.

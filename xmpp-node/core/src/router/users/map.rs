@@ -61,6 +61,10 @@ impl UserMap {
         self.named(&[local, domain].join("@"))
     }
 
+    pub(super) fn names(&self) -> &JidMap<()> {
+        &self.order
+    }
+
     /// Changes a user, if it exists.
     pub(super) fn change<T>(
         &mut self,

@@ -131,9 +131,9 @@ fn details(
         groups: membership.groups,
         disabled: account.disabled.map(|by| match by {
             accounts::DisabledBy::Directory => DisabledBy::Directory,
-            accounts::DisabledBy::Administrator | accounts::DisabledBy::Erasure => {
-                DisabledBy::Administrator
-            }
+            accounts::DisabledBy::Administrator
+            | accounts::DisabledBy::Erasure
+            | accounts::DisabledBy::Import => DisabledBy::Administrator,
         }),
         erasure_due: erasure::schedule(router)
             .get(&erasure::Target::User(jid.to_jid()))

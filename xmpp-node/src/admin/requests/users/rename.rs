@@ -6,7 +6,7 @@ use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
-use super::{internal, not_initialized};
+use super::{confusable, internal, not_initialized};
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
@@ -91,6 +91,9 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
                 "choose another name, or free this one: `xmpp user rename {new} OTHER` keeps that user's data, and `xmpp user remove {new}` erases it"
             ),
         ),
+        RenameObstacle::Confusable(other) => {
+            return confusable("new_name", new.as_str(), other.as_str());
+        }
         RenameObstacle::Invited => (
             ErrorCode::Conflict,
             format!("new_name: a pending invitation reserves the name {new}"),
