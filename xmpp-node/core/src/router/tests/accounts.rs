@@ -1,5 +1,8 @@
 //! Users of a directory, disabled users, and users with keys for only one hash function.
 
+mod names;
+mod reasons;
+
 use super::any_domain::Clients;
 use super::*;
 use crate::modules::accounts::local_accounts::{self, Mark};
@@ -43,6 +46,19 @@ fn account(clients: &Clients, name: &str) -> Account {
     accounts::account(&clients.harness.router, jid(name).as_str())
         .expect("there")
         .clone()
+}
+
+/// A cluster that has the rules of release 0.4.
+fn at_level_6() -> Clients {
+    let mut clients = Clients::new(&[]);
+    clients.harness.router.level = Level(6);
+    clients
+}
+
+fn run<const N: usize>(clients: &mut Clients, commands: [Command<'_>; N]) {
+    for command in commands {
+        assert_eq!(clients.configure(&command), Ok(()), "{command:?}");
+    }
 }
 
 fn give_password(clients: &mut Clients, name: &str) {
@@ -142,7 +158,8 @@ fn the_directory_enables_only_whom_it_has_disabled() {
         assert_eq!(account(&clients, "ann").disabled, expected, "{command:?}");
     }
     give_password(&mut clients, "ann");
-    assert_eq!(account(&clients, "ann"), Account::default());
+    let ann = account(&clients, "ann");
+    assert_eq!((ann.disabled, ann.subject), (None, None));
 }
 
 #[test]
@@ -155,6 +172,17 @@ fn a_user_of_the_directory_cannot_set_a_password_here() {
     ] {
         clients.configure(&command).expect("done");
     }
+    let bind = Command::BindResource {
+        session: id(9),
+        username: "ann",
+        generation: 2,
+        resource: "r",
+        on_conflict: OnConflict::Refuse,
+        most: 1,
+    };
+    let stream = clients.harness.propose(2, &bind);
+    clients.all.insert("ann".to_owned(), (9, stream));
+
     let answer = clients.ask(
         "ann",
         "set",

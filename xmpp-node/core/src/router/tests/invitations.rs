@@ -2,6 +2,7 @@
 //!
 //! Length: one list of cases, with the helpers that they share.
 
+mod handover;
 mod revoked_devices;
 
 use super::any_domain::Clients;

@@ -136,6 +136,8 @@ fn tokens_end_with_a_new_password_a_disabled_user_and_a_move_to_a_directory() {
             }
             _ => drop(place.harness.propose(1, &admit("ann", None, "s"))),
         }
+        let is_forgotten = devices::list(&place.harness.router, ANN).is_empty();
+        assert_eq!(is_forgotten, change == 2);
         propose(&mut place, late);
         log_in(&mut place, 8, None, 3);
         revoke(&mut place, 8);

@@ -5,6 +5,7 @@
 use super::rooms::{Place, full, session};
 use super::*;
 use crate::module::Module;
+use crate::modules::accounts::Accounts;
 use crate::modules::accounts::local_accounts::Mark;
 use crate::modules::contact_addresses::{self, Addresses};
 use crate::modules::origins;
@@ -217,11 +218,16 @@ fn use_moving_in(place: &mut Place) {
         };
         Command::from(origins::Command::Merge(merge.into()))
     };
+
+    // The command that links an account would end Ann's session.
+    change_user(&mut place.harness.router, "ann", |it| {
+        Accounts::user_mut(&mut it.slots).subject = Some("s".into());
+    });
+
     for command in [
         merge(jid("ann"), origins::List::Blocked(Vec::new())),
         merge(room.clone(), origins::List::Room(data.clone())),
         accounts::mark("ann", Mark::Reserved("s".into())),
-        accounts::admit("ann", None, "s"),
         accounts::import("eve", Some(crate::scram::Hash::Sha256)),
         shared_roster::set("ann", &["sales"]),
         shared_roster::set("bob", &["sales"]),

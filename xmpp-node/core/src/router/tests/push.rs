@@ -209,7 +209,7 @@ fn at_level_5_a_notification_is_empty_and_eight_errors_end_a_registration() {
 }
 
 #[test]
-fn a_disabled_user_is_not_notified_and_only_a_lock_out_ends_its_registrations() {
+fn a_disabled_user_is_not_notified_and_only_a_lock_out_or_a_new_holder_ends_its_registrations() {
     let bob = || super::accounts::jid("bob");
     for (command, later) in [
         (
@@ -217,6 +217,7 @@ fn a_disabled_user_is_not_notified_and_only_a_lock_out_ends_its_registrations() 
             1,
         ),
         (abuse::Command::LockOut(bob(), None).into(), 0),
+        (super::accounts::admit("bob", None, "s"), 0),
         (abuse::Command::LockOut(bob(), Some(vec![1])).into(), 0),
     ] {
         let mut place = registered();

@@ -1,6 +1,7 @@
 //! Who may read and change nodes, and what strangers learn.
 
 use super::*;
+use crate::modules::erasure;
 
 fn affiliate(world: &mut World, node: &str, user: &str, affiliation: &str) {
     let change = format!(
@@ -14,6 +15,41 @@ fn affiliate(world: &mut World, node: &str, user: &str, affiliation: &str) {
         ),
         ""
     );
+}
+
+#[test]
+fn what_a_user_has_published_is_hidden_while_its_erasure_is_pending() {
+    let mut world = World::new();
+    world.befriend("bob");
+    world.request(
+        "ann",
+        "set",
+        ANN,
+        "<vCard xmlns='vcard-temp'><FN>private</FN></vCard>",
+    );
+    let publish = "<publish node='n'><item><a xmlns='a'>private</a></item></publish>";
+    world.pubsub("ann", "set", ANN, publish);
+    world.say("ann", "presence", ">");
+    world.say(
+        "ann",
+        "presence",
+        "type='unavailable'><status>private</status>",
+    );
+
+    let ann = || erasure::Target::User(Jid::parse(ANN).expect("a JID"));
+    for (command, is_served) in [
+        (erasure::Command::Schedule(ann(), 1_000_000), false),
+        (erasure::Command::Cancel(ann()), true),
+    ] {
+        world.harness.propose(1, &command.into());
+        for answer in [
+            world.request("bob", "get", ANN, "<vCard xmlns='vcard-temp'/>"),
+            world.pubsub("bob", "get", ANN, "<items node='n'/>"),
+            world.request("bob", "get", ANN, "<query xmlns='jabber:iq:last'/>"),
+        ] {
+            assert_eq!(answer.contains("private"), is_served, "{answer}");
+        }
+    }
 }
 
 #[test]
