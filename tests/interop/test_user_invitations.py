@@ -198,13 +198,17 @@ async def test_a_link_from_the_web_pages_leads_to_a_landing_page(cluster: Cluste
             await send(page, "Create the link")
             return await page.get_by_label("Link to send").input_value()
 
-        form = urlencode({"name": "newcomer", "password": "second", "again": "second"}).encode()
+        form = urlencode({"name": "newcomer", "password": "8 second", "again": "8 second"}).encode()
         revoked = await reset_link()
+        for typed, status, fault in [("1234567", 400, b"at least 8 characters"), ("x" * 8200, 413, b"too large")]:
+            bad = urlencode({"name": "newcomer", "password": typed, "again": typed}).encode()
+            answer = await web.ask("POST", revoked, third.websocket, bad, Content_Type="application/x-www-form-urlencoded")
+            assert answer.status == status and fault in answer.body
         await admin.to("/users/invitations?name=newcomer")
         await page.get_by_role("link", name="Revoke").click()
         await send(page, "Revoke the invitation")
         await expect(page.get_by_role("status")).to_have_text("The invitation was revoked.")
         for link, status in [(revoked, 404), (valid := await reset_link(), 200), (valid, 404)]:
             assert (await web.ask("POST", link, third.websocket, form, Content_Type="application/x-www-form-urlencoded")).status == status
-        await Stream.user(first, "newcomer", "second")
+        await Stream.user(first, "newcomer", "8 second")
     assert_not_stored(cluster, token_of(uri), valid.rsplit("/")[-1])

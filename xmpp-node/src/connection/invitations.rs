@@ -144,6 +144,7 @@ impl StreamContext {
         lock(&self.throttle).failed(source, &hash.id(), Instant::now());
         let refusal = match error {
             ConfigureError::Exists => Refusal::NameTaken,
+            ConfigureError::Confusable => Refusal::UnusableName,
             ConfigureError::Changed => Refusal::OtherName,
             ConfigureError::Full => Refusal::TooManyUsers,
             _ => Refusal::InvalidToken,

@@ -26,6 +26,8 @@ use crate::runtime::workers::{Rank, Requester};
 
 /// Enough for a name and two passwords of the maximum length, percent-encoded.
 const FORM_BYTES: usize = 16 << 10;
+/// The minimum length of a password, in characters.
+const PASSWORD_CHARACTERS: usize = 8;
 /// The link to it is relative, since a proxy may serve the pages below a further path.
 const STYLE_FILE: &str = "style.css";
 const HEADERS: [(header::HeaderName, &str); 5] = [
@@ -76,19 +78,33 @@ pub(super) async fn answer(
         let form = has_form.then(|| form(&invitation, name, fault));
         landing(status, &invitation, &token, form)
     };
-    let Some(Form {
+    let Form {
         name,
         password,
         again,
-    }) = submitted
-    else {
-        return show(StatusCode::OK, "", None);
+    } = match submitted {
+        None => return show(StatusCode::OK, "", None),
+        Some(Ok(form)) => form,
+        Some(Err(status @ StatusCode::PAYLOAD_TOO_LARGE)) => {
+            let fault = "The form is too large. Choose a shorter user name or password.";
+            return show(status, "", Some(fault));
+        }
+        Some(Err(_)) => {
+            let fault = "The form could not be read. Fill it in again.";
+            return show(StatusCode::BAD_REQUEST, "", Some(fault));
+        }
     };
+
     let (password, again) = (Password::new(password), Password::new(again));
     if password.expose() != again.expose() {
         let fault = Some("The passwords do not match.");
         return show(StatusCode::BAD_REQUEST, &name, fault);
     }
+    if has_form && password.expose().chars().count() < PASSWORD_CHARACTERS {
+        let fault = format!("The password must have at least {PASSWORD_CHARACTERS} characters.");
+        return show(StatusCode::BAD_REQUEST, &name, Some(&fault));
+    }
+
     let peer = (source, &Requester::new(Rank::Client, Some(source)));
     match context
         .redeem_invitation(peer, (hash, &invitation), name.trim(), &password)
@@ -102,11 +118,11 @@ pub(super) async fn answer(
     }
 }
 
-/// The submitted form. One that cannot be read is empty.
-async fn read(request: Request<Incoming>) -> Form {
+/// The submitted form, or why it cannot be read.
+async fn read(request: Request<Incoming>) -> Result<Form, StatusCode> {
     let request = request.map(|body| Body::new(Limited::new(body, FORM_BYTES)));
     let form = axum::Form::from_request(request, &()).await;
-    form.map(|it| it.0).unwrap_or_default()
+    form.map(|it| it.0).map_err(|it| it.status())
 }
 
 fn landing(
@@ -169,7 +185,7 @@ fn form(invitation: &Invitation, name: &str, fault: Option<&str>) -> Markup {
                 @for (field, label) in [("password", "Password"), ("again", "Confirm password")] {
                     div.field {
                         label for=(field) { (label) }
-                        input id=(field) name=(field) type="password" required autocomplete="new-password";
+                        input id=(field) name=(field) type="password" required minlength=(PASSWORD_CHARACTERS) autocomplete="new-password";
                     }
                 }
                 div.actions {
@@ -200,9 +216,10 @@ const fn status(refusal: Refusal) -> StatusCode {
     match refusal {
         Refusal::NoToken | Refusal::InvalidToken => StatusCode::NOT_FOUND,
         Refusal::ContactOnly | Refusal::NoPasswords => StatusCode::FORBIDDEN,
-        Refusal::InvalidName | Refusal::OtherName | Refusal::InvalidPassword => {
-            StatusCode::BAD_REQUEST
-        }
+        Refusal::InvalidName
+        | Refusal::UnusableName
+        | Refusal::OtherName
+        | Refusal::InvalidPassword => StatusCode::BAD_REQUEST,
         Refusal::NameTaken => StatusCode::CONFLICT,
         Refusal::Throttled(_) => StatusCode::TOO_MANY_REQUESTS,
         Refusal::TooManyUsers | Refusal::Unavailable => StatusCode::SERVICE_UNAVAILABLE,

@@ -61,6 +61,11 @@ pub enum Refusal {
         "The user name must not be empty, and must not contain spaces or any of \" & ' / : < > @"
     )]
     InvalidName,
+    /// Apps that prepare addresses by nodeprep would change or reject the name.
+    #[error(
+        "Many apps cannot log in with this user name. Choose another spelling, such as ss instead of \u{df}."
+    )]
+    UnusableName,
     /// The name is taken or reserved.
     #[error("This user name is already taken. Choose another one.")]
     NameTaken,
@@ -88,7 +93,7 @@ impl Refusal {
         match self {
             Self::NoToken | Self::ContactOnly | Self::NoPasswords => StanzaCondition::NotAllowed,
             Self::InvalidToken => StanzaCondition::ItemNotFound,
-            Self::InvalidName | Self::OtherName | Self::InvalidPassword => {
+            Self::InvalidName | Self::UnusableName | Self::OtherName | Self::InvalidPassword => {
                 StanzaCondition::NotAcceptable
             }
             Self::NameTaken => StanzaCondition::Conflict,
