@@ -165,6 +165,8 @@ pub(super) fn count_attempt(
         && attempt != Attempt::TokenRefused
         && let Some(untold) = context.refusals.may_tell(Timestamp::now())
     {
+        // Any other name may be a password that was typed into the wrong field.
+        let user = context.applied.router().user(user).map(|_| user);
         info!(
             user,
             mechanism,
