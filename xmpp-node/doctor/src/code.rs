@@ -105,6 +105,8 @@ codes! {
     DirectoryFails = "directory_fails", "The user directory of a domain is partly or completely unavailable to a node.";
     DirectorySkipped = "directory_skipped", "Some directory users cannot get a JID, or the leader could not synchronize them.";
     DirectoryWithoutIds = "directory_without_ids", "An LDAP server returns no stable ID for some users, so renames and reused names can go undetected.";
+    DirectoryIdsShared = "directory_ids_shared", "Several LDAP entries have the same ID, so one person could get another's account.";
+    AccountsOpen = "accounts_open", "Some accounts are not linked to the directory yet, and go to whoever has their names there.";
     OidcClaimSettings = "oidc_claim_settings", "The claims in a domain's OpenID Connect settings admit too many or too few users.";
     UserRenamed = "user_renamed", "A user has a new name in the directory, and cannot log in until the account is renamed.";
     UserNameReused = "user_name_reused", "The name of an account belongs to a different person in the directory, who cannot log in.";

@@ -47,6 +47,8 @@ const CONFLICT_LIFETIME: Duration = Duration::from_hours(7 * 24);
 pub(crate) struct Directory {
     pub(crate) domain: String,
     kind: Kind,
+    /// What the subjects of its persons begin with.
+    subject_prefix: String,
     calls: Semaphore,
     /// Why the last log-in or trial has failed.
     fault: Mutex<Option<DirectoryFault>>,
@@ -122,6 +124,7 @@ impl Directory {
         Ok(Self {
             domain: domain.to_owned(),
             kind,
+            subject_prefix: identity::subject_prefix(settings).to_owned(),
             conflicts: Conflicts::new(lifetime),
             calls: Semaphore::new(CALLS),
             fault: Mutex::default(),

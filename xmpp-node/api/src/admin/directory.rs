@@ -262,4 +262,43 @@ pub struct DirectoryReport {
     pub faults: Vec<DirectoryFault>,
     /// Problems that do not prevent logins.
     pub warnings: Vec<DirectoryFault>,
+    /// The accounts that are open to a first login; absent if there are none.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub open_accounts: Option<OpenAccounts>,
+}
+
+/// Enabled accounts that are not linked to the directory yet. Each goes, with its history, to the
+/// person who has its name there.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct OpenAccounts {
+    /// The number of these accounts.
+    pub count: u64,
+    /// The first 10 of their names, without the domain.
+    pub names: Vec<String>,
+}
+
+#[cfg(feature = "v0_5")]
+impl std::fmt::Display for OpenAccounts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { count, names } = self;
+        let accounts = if *count == 1 {
+            "account is"
+        } else {
+            "accounts are"
+        };
+        let more = if *count > names.len() as u64 {
+            ", ..."
+        } else {
+            ""
+        };
+        write!(
+            f,
+            "{count} {accounts} open to a first login ({}{more}): whoever has such a name in the \
+             directory gets the account with its history",
+            names.join(", ")
+        )
+    }
 }

@@ -309,6 +309,12 @@ impl DirectoryOptions {
                 inline(&warning.fix)
             ));
         }
+        if let Some(open) = report.open_accounts.filter(|_| report.faults.is_empty()) {
+            say(format_args!(
+                "Warning: {}; disable the accounts of people who have left with `xmpp user disable`\n",
+                inline(&open.to_string())
+            ));
+        }
         report.faults.first().map_or(Ok(()), |fault| {
             Err(Failure::refused(
                 format!("nothing was changed: {fault}"),

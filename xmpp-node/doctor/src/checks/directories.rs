@@ -1,14 +1,17 @@
 //! Findings from the trials of directories.
 
 use crate::code::Code;
-use crate::facts::Facts;
+use crate::facts::{Facts, TriedDirectory};
 use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
 use crate::status::directory::{fails, skipped_users};
+use crate::steps::plugin;
 
 /// The worst first, since that one words the merged finding.
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
     for tried in &facts.directories {
+        found.extend(open_accounts(tried));
         for (faults, severity) in [
             (&tried.report.faults, Severity::Fault),
             (&tried.report.warnings, Severity::Warning),
@@ -18,6 +21,13 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
                     "ldap.users" => skipped_users(&tried.domain)
                         .seen(&it.what)
                         .mended_by(&it.fix),
+                    "ldap.ids" => {
+                        let (domain, code) = (&tried.domain, Code::DirectoryIdsShared);
+                        let what = format!("some directory users of {domain} have the same ID");
+                        Finding::new(code, severity, format!("domain {domain}"), what)
+                            .seen(&it.what)
+                            .mended_by(&it.fix)
+                    }
                     "oidc.id_claim" | "oidc.required_claims" => {
                         let (domain, code) = (&tried.domain, Code::OidcClaimSettings);
                         let what = format!("at {domain}, {}", it.what);
@@ -32,4 +42,19 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     }
     found.sort_by_key(|it| it.severity);
     found
+}
+
+/// This is a notice, because it is the normal state until each user has logged in once.
+fn open_accounts(tried: &TriedDirectory) -> Option<Finding> {
+    let (open, domain) = (tried.report.open_accounts.as_ref()?, &tried.domain);
+    let (object, what) = (format!("domain {domain}"), format!("at {domain}, {open}"));
+    let fix = Fix::new("disable the accounts of people who have left with ")
+        .and(plugin("user disable <name>"));
+
+    let finding = Finding::new(Code::AccountsOpen, Severity::Notice, object, what);
+    Some(
+        finding
+            .seen(format!("reported by node {}", tried.node))
+            .mended_by(fix),
+    )
 }

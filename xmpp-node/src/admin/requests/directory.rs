@@ -14,7 +14,8 @@ impl Node {
         if let Some(settings) = directory {
             let directory = Directory::new(&domain, &settings)
                 .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
-            return Ok(directory.try_out().await);
+            let report = directory.try_out().await;
+            return Ok(self.with_open_accounts(report, &directory).await);
         }
         let served = self
             .served(&domain)
@@ -29,6 +30,19 @@ impl Node {
                 "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
             ))
         })?;
-        Ok(directory.try_out_in_use().await)
+        let report = directory.try_out_in_use().await;
+        Ok(self.with_open_accounts(report, directory).await)
+    }
+
+    async fn with_open_accounts(
+        &self,
+        report: DirectoryReport,
+        directory: &Directory,
+    ) -> DirectoryReport {
+        let users = self.streams.users(directory);
+        DirectoryReport {
+            open_accounts: directory.open_accounts(&users).await,
+            ..report
+        }
     }
 }

@@ -17,8 +17,8 @@ use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::time::Timestamp;
 
 use super::conflicts::Applicant;
-use super::identity::{has_id, id_of};
-use super::ldap::{Found, Session};
+use super::identity::{former_name, has_id, id_of};
+use super::ldap::{Entry, Found, Session};
 use super::users::{Departure, UpdateError, Users};
 use super::{Directory, Person, fault, lock};
 
@@ -93,20 +93,23 @@ impl Comparison<'_> {
         accounts: &BTreeMap<String, Account>,
     ) {
         let (conflicts, users) = (&self.directory.conflicts, self.users);
-        let mut names_by_id: HashMap<&str, &String> = HashMap::new();
+        let mut by_id: HashMap<&str, Vec<(&str, &Account)>> = HashMap::new();
         for (name, account) in accounts {
-            if let Some(id) = id_of(account)
-                && (account.disabled.is_none() || !names_by_id.contains_key(id))
-            {
-                names_by_id.insert(id, name);
+            if let Some(id) = id_of(account) {
+                by_id.entry(id).or_default().push((name, account));
             }
         }
+        let names_by_id: HashMap<&str, &str> = by_id
+            .iter()
+            .filter_map(|(id, candidates)| Some((*id, former_name(candidates)?)))
+            .collect();
+
         for (name, person) in listed {
             let former_name = person
                 .ids()
                 .filter_map(|id| names_by_id.get(id).copied())
                 .find(|it| !listed.get(*it).is_some_and(|it| person.has(&it.subject)))
-                .cloned();
+                .map(str::to_owned);
             let applicant = Applicant {
                 person: person.clone(),
                 former_name,
@@ -209,6 +212,18 @@ impl Comparison<'_> {
         if listed.is_none() && users.needs_mark(name) {
             return Ok(self.mark(name).await?.err().map(|it| it.to_string()));
         }
+        if listed.is_none()
+            && let Some(mark) = users.watched_mark(name)
+            && let [only] = &self.session.entries(name).await?[..]
+            && only.is_closed
+            && may_own(only, &mark)
+        {
+            return Ok(users
+                .disable_local(name)
+                .await
+                .err()
+                .map(|it| it.to_string()));
+        }
         if !users.differs(name, accepted.map(|it| &it.person)) {
             consume_budget().await;
             return Ok(None);
@@ -245,5 +260,16 @@ impl Comparison<'_> {
             }
         };
         Ok(done.err().map(|it| it.to_string()))
+    }
+}
+
+/// Whether an entry may belong to the holder of a local account, and not to a later namesake.
+fn may_own(entry: &Entry, mark: &Mark) -> bool {
+    let id = entry.subject.as_deref().filter(|it| has_id(it));
+    match (mark, id) {
+        (Mark::Local, _) => false,
+        (Mark::Unmarked, _) | (_, None) => true,
+        (Mark::Reserved(reserved), Some(id)) => **reserved == *id,
+        (Mark::Before(time), Some(_)) => entry.modified.is_some_and(|it| it < *time),
     }
 }

@@ -8,8 +8,10 @@
 
 use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::modules::accounts::{Account, DisabledBy};
+use xmpp_node_api::admin;
 
 use super::Person;
+use super::ldap::is_chosen_id;
 
 /// The subject of an account that an administrator has released to the next person who logs in with its name.
 pub(super) const CONFIRMED: &str = "confirmed";
@@ -38,6 +40,16 @@ impl Person {
         self.ids().any(|it| it == id)
     }
 
+    /// Whether the person could log in all along to an account with this subject: it is one of the
+    /// person's ids, or the same directory has shown no ids before.
+    pub(super) fn was_known_as(&self, stored: &str) -> bool {
+        self.has(stored)
+            || self
+                .subject
+                .split_once(':')
+                .is_some_and(|it| it.0 == stored)
+    }
+
     pub(super) fn compare(&self, account: &Account, mark: &Mark) -> Match {
         let is_enabled = account.disabled.is_none();
         let is_assumed = match account.subject.as_deref() {
@@ -60,7 +72,7 @@ impl Person {
                 false
             }
             Some(stored) if stored == self.subject || stored == CONFIRMED => {
-                account.disabled != Some(DisabledBy::Directory)
+                !account.is_disabled_by(DisabledBy::Directory)
             }
             // The directory or the kind of id was changed.
             Some(_) => is_enabled,
@@ -79,9 +91,47 @@ pub(super) fn has_id(subject: &str) -> bool {
 
 /// The id by which an account is found after a rename. An account that awaits its erasure has none.
 pub(super) fn id_of(account: &Account) -> Option<&str> {
-    let is_kept = account.disabled != Some(DisabledBy::Erasure);
+    let is_kept = !account.is_disabled_by(DisabledBy::Erasure);
     let subject = account.subject.as_deref();
     subject.filter(|it| is_kept && has_id(it))
+}
+
+/// The name of the account that a renamed person had, among those that have the person's id.
+///
+/// If several accounts share the value of an attribute that an administrator has chosen, that value
+/// identifies nobody.
+pub(super) fn former_name<'a>(candidates: &[(&'a str, &Account)]) -> Option<&'a str> {
+    let chosen = candidates
+        .iter()
+        .filter(|(_, it)| id_of(it).is_some_and(is_chosen_id));
+    if chosen.count() > 1 {
+        return None;
+    }
+
+    let enabled = candidates.iter().rfind(|(_, it)| it.disabled.is_none());
+    enabled
+        .or_else(|| candidates.first())
+        .map(|(name, _)| *name)
+}
+
+/// What all subjects of a directory begin with.
+pub(super) fn subject_prefix(settings: &admin::Directory) -> &str {
+    match settings {
+        admin::Directory::Ldap(_) => "ldap",
+        admin::Directory::Oidc(it) => &it.issuer,
+        admin::Directory::Hook(_) => "hook",
+    }
+}
+
+/// Whether an account goes to whoever has its name in the directory with this [`subject_prefix`].
+pub(super) fn is_open(account: &Account, prefix: &str) -> bool {
+    let is_unbound = match account.subject.as_deref() {
+        None => *account.mark == Mark::Unmarked,
+        Some(subject) => !subject
+            .strip_prefix(prefix)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', ':', '#'])),
+    };
+    is_unbound && account.disabled.is_none()
 }
 
 fn kind(subject: &str) -> &str {
@@ -118,6 +168,28 @@ mod tests {
             };
             person(subjects).compare(&account, mark)
         })
+    }
+
+    #[test]
+    fn an_account_is_open_until_this_directory_has_linked_it() {
+        for (subject, expected) in [
+            (None, true),
+            (Some(CONFIRMED), true),
+            (Some("ldap:a 1"), true),
+            (Some("https://id.test/other 1"), true),
+            (Some("https://id.test 1"), false),
+            (Some("https://id.test#oid 1"), false),
+        ] {
+            let account = Account {
+                subject: subject.map(Into::into),
+                ..Account::default()
+            };
+            assert_eq!(
+                is_open(&account, "https://id.test"),
+                expected,
+                "{subject:?}"
+            );
+        }
     }
 
     #[test]

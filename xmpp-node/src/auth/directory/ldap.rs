@@ -34,7 +34,7 @@ use xmpp_node_client::tls::ThirdPartyVerifier;
 use self::binds::Binds;
 use self::names::UserFilter;
 use self::servers::Server;
-pub(super) use self::session::{Found, Session};
+pub(super) use self::session::{Entry, Found, Session, is_chosen_id};
 use super::{Answer, authorities, fault};
 
 const REFUSALS: usize = 3;

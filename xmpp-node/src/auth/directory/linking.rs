@@ -1,12 +1,15 @@
 //! Links accounts to the persons of a directory: at a login, and at an administrator's request.
 
 use tracing::{info, warn};
+use xmpp_core::modules::accounts::Account;
 use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::stream::Login;
-use xmpp_node_api::admin::{AdminError, DirectoryConflictKind, DirectoryFault, ErrorCode};
+use xmpp_node_api::admin::{
+    AdminError, DirectoryConflictKind, DirectoryFault, ErrorCode, OpenAccounts,
+};
 
 use super::conflicts::Applicant;
-use super::identity::CONFIRMED;
+use super::identity::{CONFIRMED, has_id, is_open};
 use super::ldap::{Found, Ldap};
 use super::users::{UpdateError, Users};
 use super::{Directory, Kind, Person};
@@ -36,6 +39,7 @@ impl Directory {
         }
         match admitted {
             Ok(()) | Err(UpdateError::GroupFull) => users.login(applicant.person),
+            Err(refusal @ UpdateError::Confusable) => Login::Refused(refusal.to_string()),
             Err(_) => Login::Unavailable,
         }
     }
@@ -88,7 +92,11 @@ impl Directory {
             if let Some(renamed) = conflict.filter(|it| it.new_name.is_some()) {
                 return Err(refused(renamed.to_string()).with_fix(renamed.fix()));
             }
-            applicant.person.subject
+            // Without an id the subject would stay the same, and hide the change of hands.
+            match has_id(&applicant.person.subject) {
+                true => applicant.person.subject,
+                false => CONFIRMED.to_owned(),
+            }
         } else {
             CONFIRMED.to_owned()
         };
@@ -100,6 +108,22 @@ impl Directory {
             domain, "an administrator linked a user to the directory"
         );
         Ok(())
+    }
+
+    /// The accounts that this directory would link by their names alone, if there are any.
+    pub(crate) async fn open_accounts(&self, users: &Users<'_>) -> Option<OpenAccounts> {
+        let mut open = OpenAccounts::default();
+        let count = |local: &str, account: &Account| {
+            if is_open(account, &self.subject_prefix) {
+                open.count += 1;
+                if open.names.len() < NAMED_ACCOUNTS {
+                    open.names.push(local.to_owned());
+                }
+            }
+        };
+        users.visit(count).await;
+
+        (open.count > 0).then_some(open)
     }
 
     /// Protects a user whom an administrator has just added. With LDAP, the next synchronization links or marks the account.
@@ -124,3 +148,6 @@ async fn find(ldap: &Ldap, local: &str) -> Result<Found, DirectoryFault> {
 fn not_committed(error: UpdateError, local: &str) -> AdminError {
     AdminError::new(ErrorCode::Timeout, format!("user {local}: {error}"))
 }
+
+/// How many open accounts a report names.
+const NAMED_ACCOUNTS: usize = 10;

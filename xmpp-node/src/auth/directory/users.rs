@@ -15,7 +15,7 @@ use xmpp_node_api::admin::DirectoryConflictKind;
 
 use super::Person;
 use super::conflicts::Applicant;
-use super::identity::id_of;
+use super::identity::{former_name, id_of};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
@@ -57,6 +57,10 @@ pub(super) enum UpdateError {
         "an account with this user name already exists; ask an administrator to confirm that it is yours, or to free the name"
     )]
     Unconfirmed,
+    #[error(
+        "many apps cannot tell this user name from that of another account; ask an administrator to change one of them"
+    )]
+    Confusable,
     #[error(
         "the cluster has the maximum number of users: raise the expected number of users, or clients.users if it is set"
     )]
@@ -103,20 +107,21 @@ impl Users<'_> {
         if person.ids().next().is_none() || own.is_some_and(|it| person.has(&it)) {
             return None;
         }
-        let mut found = None;
+
+        let mut found = Vec::new();
         self.visit(|local, account| {
-            if id_of(account).is_some_and(|it| person.has(it))
-                && (found.is_none() || account.disabled.is_none())
-            {
-                found = Some(local.to_owned());
+            if id_of(account).is_some_and(|it| person.has(it)) {
+                found.push((local.to_owned(), account.clone()));
             }
         })
         .await;
-        found
+
+        let found: Vec<_> = found.iter().map(|(name, it)| (name.as_str(), it)).collect();
+        former_name(&found).map(str::to_owned)
     }
 
     /// Passes the localpart and the account of each user who is not anonymous.
-    async fn visit(&self, mut each: impl FnMut(&str, &Account)) {
+    pub(super) async fn visit(&self, mut each: impl FnMut(&str, &Account)) {
         let mut after = String::new();
         loop {
             {
@@ -155,6 +160,30 @@ impl Users<'_> {
             && local_accounts::mark(&router, &address) == Some(&Mark::Unmarked)
     }
 
+    /// The mark of a local account that must be disabled if the entry of its owner is closed.
+    pub(super) fn watched_mark(&self, local: &str) -> Option<Mark> {
+        let account = self.state(local).0?;
+        // Lower levels do not record that an administrator has enabled the account again.
+        let is_watched = self.level() >= Level::DISABLED_REASONS
+            && account.subject.is_none()
+            && !*account.is_exempt
+            && self.lacks_departure(&account)
+            && matches!(*account.mark, Mark::Reserved(_) | Mark::Before(_));
+        is_watched.then(|| (*account.mark).clone())
+    }
+
+    /// Whether disabling an account for the directory would change it.
+    fn lacks_departure(&self, account: &Account) -> bool {
+        match self.level() >= Level::DISABLED_REASONS {
+            true => !account.is_disabled_by(DisabledBy::Directory),
+            false => account.disabled.is_none(),
+        }
+    }
+
+    fn level(&self) -> Level {
+        self.applied.router().level()
+    }
+
     /// Marks an account that [needs it](Self::needs_mark).
     pub(super) async fn mark(&self, local: &str, mark: Mark) -> Result<(), UpdateError> {
         if !self.needs_mark(local) {
@@ -173,7 +202,7 @@ impl Users<'_> {
             (None, listed) => listed.is_some_and(has_groups),
             (Some(account), None) => {
                 account.subject.is_some()
-                    && (account.disabled.is_none() || !membership.groups.is_empty())
+                    && (self.lacks_departure(&account) || !membership.groups.is_empty())
             }
             (Some(account), Some(person)) => {
                 !is_admitted(&account, person)
@@ -192,8 +221,20 @@ impl Users<'_> {
             return Err(conflict.kind.into());
         }
         if !account.as_ref().is_some_and(|it| is_admitted(it, person)) {
-            let expected = account.and_then(|it| it.subject);
-            self.link(&person.local, expected, &person.subject).await?;
+            match account.and_then(|it| it.subject) {
+                Some(expected)
+                    if person.was_known_as(&expected)
+                        && self.level() >= Level::ACCOUNT_HANDOVER =>
+                {
+                    let command = accounts::Command::Reidentify {
+                        user: user.clone(),
+                        expected,
+                        subject: person.subject.as_str().into(),
+                    };
+                    self.propose(command.into(), UpdateError::Undecided).await?;
+                }
+                expected => self.link(&person.local, expected, &person.subject).await?,
+            }
             info!(%user, "admitted a user of the directory");
         }
         match self.groups(person).filter(|it| *it != membership) {
@@ -232,19 +273,13 @@ impl Users<'_> {
         local: &str,
         departure: Departure,
     ) -> Result<(), UpdateError> {
-        let (
-            Some(Account {
-                subject: Some(_),
-                disabled,
-                ..
-            }),
-            membership,
-        ) = self.state(local)
-        else {
+        let (account, membership) = self.state(local);
+        let Some(account) = account.filter(|it| it.subject.is_some()) else {
             return Ok(());
         };
+
         let user = self.jid(local)?;
-        if disabled.is_none() {
+        if self.lacks_departure(&account) {
             self.propose(
                 accounts::Command::Disable(user.clone(), DisabledBy::Directory).into(),
                 UpdateError::Undecided,
@@ -329,6 +364,7 @@ impl Users<'_> {
         match timeout(self.contact.patience(COMMIT_TIMEOUT), decision).await {
             Ok(Ok(Ok(()))) => Ok(()),
             Ok(Ok(Err(ConfigureError::Full))) => Err(if_full),
+            Ok(Ok(Err(ConfigureError::Confusable))) => Err(UpdateError::Confusable),
             _ => Err(UpdateError::Undecided),
         }
     }
@@ -336,5 +372,5 @@ impl Users<'_> {
 
 fn is_admitted(account: &Account, person: &Person) -> bool {
     account.subject.as_deref() == Some(&*person.subject)
-        && account.disabled != Some(DisabledBy::Directory)
+        && !account.is_disabled_by(DisabledBy::Directory)
 }

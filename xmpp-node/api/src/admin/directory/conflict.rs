@@ -36,7 +36,8 @@ impl DirectoryConflict {
         let user = quoted(&self.user);
         if let Some(new_name) = &self.new_name {
             return format!(
-                "move the account to the new name with `xmpp user rename {user} {}`",
+                "check that both names belong to one person, because the account has that person's \
+                 history; only then move it with `xmpp user rename {user} {}`",
                 quoted(new_name)
             );
         }

@@ -20,6 +20,7 @@ use xmpp_core::scram::Password;
 use xmpp_node_api::admin::DirectoryFault;
 
 use self::groups::Groups;
+pub(in crate::auth::directory) use self::ids::{Entry, is_chosen_id};
 use self::unusable::Unusable;
 use super::{Ldap, faults};
 use crate::auth::directory::{Person, membership};

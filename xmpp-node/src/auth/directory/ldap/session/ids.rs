@@ -1,5 +1,7 @@
 //! The ids of entries. An id stays the same when an entry is renamed or moved, and no later entry gets it.
 
+use std::collections::HashMap;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ldap3::SearchEntry;
@@ -29,6 +31,8 @@ const NO_ID: &str = "ldap";
 pub(in crate::auth::directory) struct Entry {
     pub(in crate::auth::directory) subject: Option<String>,
     pub(in crate::auth::directory) is_closed: bool,
+    /// See [`modified`].
+    pub(in crate::auth::directory) modified: Option<u64>,
 }
 
 impl Session<'_> {
@@ -43,6 +47,7 @@ impl Session<'_> {
                 found.push(Entry {
                     subject: self.subject(&entry),
                     is_closed: closed::is_closed(&entry),
+                    modified: modified(&entry),
                 });
             }
         };
@@ -58,6 +63,14 @@ impl Session<'_> {
             None => standard(entry).next().or_else(|| Some(NO_ID.to_owned())),
         }
     }
+}
+
+/// Whether a subject comes from an attribute that the server does not keep unique.
+pub(in crate::auth::directory) fn is_chosen_id(subject: &str) -> bool {
+    let parts = subject
+        .strip_prefix("ldap:")
+        .and_then(|it| it.split_once(' '));
+    parts.is_some_and(|(name, _)| !ATTRIBUTES.iter().any(|it| it.eq_ignore_ascii_case(name)))
 }
 
 /// The other subjects of an entry. They identify its account after a change of the attribute.
@@ -96,13 +109,30 @@ fn subject(entry: &SearchEntry, attribute: &str) -> Option<String> {
 #[derive(Default)]
 pub(super) struct Sample {
     without_id: usize,
+    /// The DN of the first entry with each id.
+    holders: HashMap<String, String>,
+    /// The DNs of the first two entries that have the same id.
+    shared: Option<(String, String)>,
     is_active_directory: bool,
     has_expiry: bool,
 }
 
 impl Sample {
     pub(super) fn add(&mut self, session: &Session<'_>, entry: &SearchEntry) {
-        self.without_id += usize::from(session.subject(entry).as_deref() == Some(NO_ID));
+        match session.subject(entry) {
+            Some(subject) if subject == NO_ID => self.without_id += 1,
+            Some(subject) => {
+                let first = self
+                    .holders
+                    .entry(subject)
+                    .or_insert_with(|| entry.dn.clone());
+                if *first != entry.dn && self.shared.is_none() {
+                    self.shared = Some((first.clone(), entry.dn.clone()));
+                }
+            }
+            None => {}
+        }
+
         self.is_active_directory |= !values(entry, "userAccountControl").is_empty();
         self.has_expiry |= !values(entry, "accountExpires").is_empty();
     }
@@ -126,14 +156,24 @@ impl Sample {
                 "allow the bind account to read this attribute; the global catalog (ports 3268 and 3269) lacks it by default",
             )
         });
-        without_id.into_iter().chain(without_expiry)
+        let shared = self.shared.as_ref().map(|(first, second)| {
+            fault(
+                "ldap.ids",
+                format!(
+                    "the IDs at {url} are not unique, so one person could get another's account: \
+                     {first} and {second} have the same ID"
+                ),
+                "unless these entries belong to one person, set the ID attribute to one that is \
+                 unique and never reused, such as entryUUID or objectGUID",
+            )
+        });
+
+        without_id.into_iter().chain(shared).chain(without_expiry)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::HashMap;
-
     use super::*;
 
     #[test]
