@@ -73,6 +73,13 @@ def fixes(node: Node) -> dict[str, str]:
     return {it["code"]: it["fix"] for it in doctor(node).findings if it["code"].startswith(("user_", "directory_"))}
 
 
+def warnings(node: Node, line: str, given: str = "") -> str:
+    """What a successful command prints on standard error."""
+    done = node.run(node.binaries / "xmpp", "--socket", node.socket, *line.split(), given=given)
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
 def delete(name: str) -> str:
     return f"dn: {dn(name)}\nchangetype: delete\n\n"
 
@@ -174,6 +181,70 @@ async def test_a_local_account_whose_entry_is_already_closed_is_disabled_once(ha
         node.xmpp("user", "enable", "ann")
         await compared(node)
         assert await attempt(node, "ann", "local") == "success"
+
+
+@pytest.mark.judge("OpenLDAP")
+async def test_a_closed_entry_is_a_reason_of_its_own_also_for_a_marked_account(harness: Harness, slapd: Slapd) -> None:
+    slapd.change(group("staff", "member", "ann", "cat"))
+    async with harness.node() as node:
+        for name in ("ann", "bob", "bot"):
+            node.user(name, "local")
+        former = await Stream.user(node, f"ann@{node.domain}", "local")
+        connect(node, slapd, "--login-groups", "(cn=staff)")
+        assert await former.error() == "not-authorized", "linking ends the session of the local password"
+        await compared(node)
+        node.xmpp("user", "disable", "ann")
+
+        # The entry with the bot's name is a newcomer's.
+        slapd.change(person("bot") + "".join(replace(it, "pwdEndTime", "20200101000000Z") for it in ("ann", "bob", "bot")))
+        await compared(node)
+        assert "skipped bob" in warnings(node, "user import --replace -", "bob:another\n")
+        reasons = [node.xmpp("user", "show", it).get("disabled_reasons") for it in ("ann", "bob", "bot")]
+        assert reasons == [["administrator", "directory"], ["directory"], None]
+        assert "disabled by an administrator, and because the user was removed" in node.printed("user show ann")
+
+
+@pytest.mark.judge("OpenLDAP")
+async def test_open_accounts_and_shared_ids_are_reported_and_such_an_id_proves_no_rename(harness: Harness, slapd: Slapd) -> None:
+    async with harness.node() as node:
+        for name in ("ann", "bob", "cat"):
+            node.user(name, "local")
+        node.xmpp("user", "disable", "cat")
+
+        # Everybody has the same surname.
+        server = f"--ldap-url {slapd.url} --ldap-tls off --ldap-base {BASE} --ldap-sync-seconds 0 --ldap-id-attribute sn"
+        said = warnings(node, f"domain set {node.domain} --passwords {server} --ldap-bind-dn {SEARCHER} --ldap-bind-password-file -", SECRET)
+        assert "are not unique" in said and "2 accounts are open to a first login (ann, bob)" in said
+        assert await attempt(node, "ann") == "success"
+        report = doctor(node)
+        assert "1 account is open to a first login (bob)" in str(report.one("accounts_open", f"domain {node.domain}"))
+        report.one("directory_ids_shared", f"domain {node.domain}")
+
+        assert await attempt(node, "bob") == "success"
+        slapd.change(delete("ann") + delete("bob"))
+        assert (await attempt(node, "dan"), conflicts(node)) == ("success", {})
+        assert "work again" in warnings(node, f"domain set {node.domain} --no-directory")
+
+
+async def test_a_removal_names_the_roles_and_the_room_services_that_it_ends(harness: Harness) -> None:
+    async with harness.node() as node:
+        node.xmpp("domain", "add", "other.test")
+        node.user("ann@other.test", "local")
+        node.xmpp("room", "service", "add", "rooms.other.test", "--owner", "ann@other.test")
+        node.xmpp("room", "service", "add", "shared.other.test", "--sender", node.domain)
+
+        assert "only owner of all rooms at rooms.other.test. The name was removed" in warnings(node, "user remove ann@other.test")
+        said = warnings(node, "domain remove other.test")
+        assert "rooms.other.test is out of service" in said and "shared.other.test stays" in said
+        assert "rooms.other.test stays" not in said
+
+
+async def test_the_log_has_the_name_of_a_failed_login_only_if_a_user_has_it(harness: Harness) -> None:
+    async with harness.node() as node:
+        node.user("ann", "local")
+        assert [await attempt(node, it, "wrong") for it in ("my-password", "ann")] == ["not-authorized"] * 2
+        await eventually(lambda: 'no such user user="ann"' in node.log.read_text(), "the node logs the failure")
+        assert "my-password" not in node.log.read_text()
 
 
 @pytest.mark.judge("OpenLDAP")

@@ -73,6 +73,8 @@ pub use self::storage::{FileUsage, Storage, UploadState};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Imported};
 pub use self::user_invitations::{InvitationKind, InvitationLink, UserInvitation, UserInvitations};
+#[cfg(feature = "v0_5")]
+pub use self::users::DisabledReason;
 pub use self::users::{Device, DisabledBy, KnownDevice, UserDetails};
 pub use self::web_accounts::{WebAccount, WebRole};
 use crate::dns_name;

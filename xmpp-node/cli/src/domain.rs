@@ -1,6 +1,7 @@
 //! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at each.
 
 pub(super) mod directory;
+mod remove;
 mod shown;
 pub(super) mod tokens;
 
@@ -9,17 +10,17 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, ErasureTarget, Request, Secret,
-    Settings, call,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, Request, Secret, Settings, call,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
+use xmpp_node_client::progress::say;
 
 use self::directory::DirectoryOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
-use super::confirm::{self, Erasure, InScripts};
+use super::confirm;
 use super::kept;
 use super::setup::FirstDomain;
 use super::target::Target;
@@ -63,7 +64,7 @@ enum Further {
         /// Domain name.
         #[arg(value_parser = typed_name)]
         domain: String,
-        /// Also remove the domain's users with their contacts, archives and files [default: fail if users exist].
+        /// Also remove the domain's users with their contacts, archives and files, and its rooms in a wildcard service [default: fail if any exist].
         #[arg(long)]
         users: bool,
         /// Skip the confirmation prompt.
@@ -151,67 +152,31 @@ impl Further {
                 Failure::refused(format!("domain {name} does not exist"), fix)
             })
         };
-        let (request, text) = match self {
-            Self::List => return Answer::of(output, &all, || all.iter().map(render).collect()),
+        match self {
+            Self::List => Answer::of(output, &all, || all.iter().map(render).collect()),
             Self::Show { domain } => {
                 // A node outside a cluster lists its domain without marking it as the first.
                 let first = all.iter().find(|it| it.first).or_else(|| all.first());
                 let first = first.map(|it| it.name.as_str());
                 let domain = known(domain.as_deref().or(first).unwrap_or_default())?;
-                return Answer::of(output, domain, || render(domain));
+                Answer::of(output, domain, || render(domain))
             }
             Self::Add(change) if known(&change.domain).is_ok() => {
                 let name = &change.domain;
-                return Err(Failure::refused(
+                Err(Failure::refused(
                     format!("domain {name} already exists"),
                     format!("change it with `xmpp domain set {name}`"),
-                ));
+                ))
             }
-            Self::Add(change) => return change.execute(client, None, output).await,
+            Self::Add(change) => change.execute(client, None, output).await,
             Self::Set(change) => {
                 let before = known(&change.domain)?;
-                return change.execute(client, Some(before), output).await;
+                change.execute(client, Some(before), output).await
             }
             Self::Remove { domain, users, yes } => {
-                let text = match known(&domain)?.first {
-                    true => format!("reset {domain} to the settings in the configuration files"),
-                    false => format!("removed domain {domain}"),
-                };
-                if known(&domain)?.first {
-                    let warning = format!(
-                        "The cluster-wide settings of {domain} will be removed. Its users are kept"
-                    );
-                    match users && !yes {
-                        true => prompt::confirmed(&warning, "remove", "--yes")?,
-                        false => confirm::reset_of_settings(
-                            &warning,
-                            yes || !known(&domain)?.replicated,
-                        )?,
-                    }
-                } else if users {
-                    let erasure = Erasure {
-                        warning: format!(
-                            "All users of {domain} will be removed, with their contacts, keys and history"
-                        ),
-                        targets: &[ErasureTarget::Domain {
-                            name: domain.clone(),
-                        }],
-                        rooms: &[],
-                        word: "remove",
-                        in_scripts: InScripts::NeedsYes,
-                    };
-                    erasure.confirm(client, yes).await?;
-                }
-                (
-                    Request::RemoveDomain {
-                        name: domain,
-                        users,
-                    },
-                    text,
-                )
+                remove::remove(client, output, known(&domain)?, users, yes).await
             }
-        };
-        done(client, output, &request, &text).await
+        }
     }
 }
 
@@ -253,6 +218,16 @@ impl Change {
 
         let answer = done(client, output, &request, &text).await?;
         kept::warn(kept);
+
+        let had_directory = before.is_some_and(|it| it.directory.is_some());
+        let has_passwords =
+            matches!(&request, Request::PutDomain { domain, .. } if domain.passwords);
+        if self.no_directory && had_directory && has_passwords {
+            say(format_args!(
+                "Warning: the passwords that accounts had before the directory work again\n\
+                 Fix: replace them with `xmpp user password`\n"
+            ));
+        }
         Ok(answer)
     }
 

@@ -9,16 +9,18 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use xmpp_core::jid::Jid;
-use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
+use xmpp_core::jid::{Jid, changed_by_nodeprep};
+use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 mod import;
 mod invitations;
 mod link;
 mod list;
 mod lock_out;
+mod remove;
 mod rename;
 mod revoke_device;
 
@@ -31,7 +33,6 @@ use self::lock_out::LockOut;
 use self::rename::Rename;
 use self::revoke_device::RevokeDevice;
 use super::abuse::needs_upgrade;
-use super::confirm::{Erasure, InScripts};
 use super::prompt::{first_reading, unseen};
 use super::{Answer, Failure, Output, done};
 use xmpp_node_client::nearest::instead;
@@ -146,6 +147,7 @@ impl UserCommand {
                 name,
                 password_file,
             } => {
+                warn_of_nodeprep(&name);
                 let text = format!("added user {name}");
                 let request = put(name, password_file.as_deref(), false)?;
                 done(client, output, &request, &text).await
@@ -233,20 +235,7 @@ impl UserCommand {
                 )
                 .await
             }
-            Self::Remove { name, yes } => {
-                let erasure = Erasure {
-                    warning: format!(
-                        "The user {name} will lose all contacts, keys and history (`xmpp user disable` keeps them)"
-                    ),
-                    targets: &[ErasureTarget::User { name: name.clone() }],
-                    rooms: &[],
-                    word: "remove",
-                    in_scripts: InScripts::Proceeds,
-                };
-                erasure.confirm(client, yes).await?;
-                let text = format!("removed {name}");
-                done(client, output, &Request::RemoveUser { name }, &text).await
-            }
+            Self::Remove { name, yes } => remove::remove(client, output, name, yes).await,
         }
     }
 }
@@ -265,6 +254,17 @@ fn normal(text: &str) -> Option<String> {
             dns_name::normal(domain)
         )),
         None => Jid::localpart(text).ok().map(Cow::into_owned),
+    }
+}
+
+/// Warns of a new name with which most apps cannot log in.
+fn warn_of_nodeprep(name: &str) {
+    let local = name.split_once('@').map_or(name, |(local, _)| local);
+    if let Some(changed) = changed_by_nodeprep(local) {
+        say(format_args!(
+            "Warning: many apps change the name {local} to {changed}, and cannot log in with it\n\
+             Fix: use the name {changed}\n"
+        ));
     }
 }
 

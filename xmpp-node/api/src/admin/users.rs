@@ -22,6 +22,15 @@ pub struct UserDetails {
     /// Who disabled the user; absent if the user is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<DisabledBy>,
+    /// All reasons for which the user is disabled. The user is enabled when the last one ends.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disabled_reasons: Vec<DisabledReason>,
+    /// The roles that settings of the cluster give to this user by name, in human-readable form.
+    /// Only `show_user` reports them.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<String>,
     /// When the user will be erased, if an erasure is pending. The user is disabled until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasure_due: Option<Timestamp>,
@@ -37,6 +46,37 @@ pub struct UserDetails {
     pub known_devices: Vec<KnownDevice>,
     /// Number of stanzas queued for offline delivery.
     pub waiting: u64,
+}
+
+#[cfg(feature = "v0_5")]
+impl UserDetails {
+    /// [`Self::disabled_reasons`], or what a node that lacks this field has reported.
+    #[must_use]
+    pub fn reasons(&self) -> Vec<DisabledReason> {
+        match self.disabled {
+            Some(by) if self.disabled_reasons.is_empty() => vec![match by {
+                _ if self.erasure_due.is_some() => DisabledReason::Erasure,
+                DisabledBy::Administrator => DisabledReason::Administrator,
+                DisabledBy::Directory => DisabledReason::Directory,
+            }],
+            _ => self.disabled_reasons.clone(),
+        }
+    }
+
+    /// The reasons as a phrase that follows the word "disabled"; empty for an enabled user.
+    #[must_use]
+    pub fn described_reasons(&self) -> String {
+        let phrases = self.reasons().into_iter().map(|it| match it {
+            DisabledReason::Administrator => "by an administrator",
+            DisabledReason::Erasure => "because the user is scheduled for erasure",
+            DisabledReason::Import => "by an import",
+            DisabledReason::Directory => {
+                "because the user was removed, disabled or renamed in the directory"
+            }
+            DisabledReason::Other => "for a reason that this release does not know",
+        });
+        phrases.collect::<Vec<_>>().join(", and ")
+    }
 }
 
 impl From<&UserDetails> for User {
@@ -58,6 +98,24 @@ pub enum DisabledBy {
     Directory,
     /// An administrator disabled the user. Only an administrator can enable the user again.
     Administrator,
+}
+
+/// A reason for which a user is disabled. `enable_user` lifts all of them.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DisabledReason {
+    /// An administrator has disabled the user.
+    Administrator,
+    /// The user's erasure is pending.
+    Erasure,
+    /// The source of an import has disabled or removed the user.
+    Import,
+    /// The user was removed, disabled or renamed in the directory.
+    Directory,
+    /// A reason of a later release.
+    #[serde(other)]
+    Other,
 }
 
 /// The session of a client.

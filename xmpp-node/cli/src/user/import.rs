@@ -12,12 +12,12 @@ use std::path::Path;
 
 use serde::Serialize;
 use xmpp_files::text::{TextFault, decode, is_unseen, lines};
-use xmpp_node_api::admin::{DomainStatus, ErrorCode, Request, Secret};
+use xmpp_node_api::admin::{DisabledReason, DomainStatus, ErrorCode, Request, Secret};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, step};
 use zeroize::Zeroizing;
 
-use super::{Answer, Failure, Output};
+use super::{Answer, Failure, Output, details, is_unknown};
 use xmpp_node::passwords::prepared;
 
 /// The largest file, enough for more than a hundred thousand users.
@@ -78,7 +78,13 @@ pub(super) async fn import(
         match put(client, name, password, false).await {
             Ok(()) => imported.added += 1,
             Err(ClientError::Refused(error)) if error.code == ErrorCode::UserExists => {
-                if replace {
+                if replace && has_left_directory(client, name).await? {
+                    say(format_args!(
+                        "Warning: skipped {name}, whom the directory has disabled\n\
+                         Fix: to enable the user with a password, run `xmpp user password {name}`\n"
+                    ));
+                    imported.kept.push(name.clone());
+                } else if replace {
                     put(client, name, password, true).await?;
                     imported.replaced += 1;
                 } else {
@@ -116,11 +122,20 @@ pub(super) async fn import(
                 listed(imported.doubts.clone())
             );
         }
-        if kept > 0 {
+        if kept > 0 && !replace {
             text.push_str("Fix: add --replace to overwrite the passwords of existing users\n");
         }
         text
     })
+}
+
+/// Setting the password of such a user would enable the account.
+async fn has_left_directory(client: &AdminClient, name: &str) -> Result<bool, Failure> {
+    match details(client, name).await {
+        Ok(user) => Ok(user.reasons().contains(&DisabledReason::Directory)),
+        Err(failure) if is_unknown(&failure) => Ok(false),
+        Err(failure) => Err(failure),
+    }
 }
 
 async fn put(

@@ -89,6 +89,10 @@ impl Invite {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
+        if let Some(name) = &self.name {
+            super::warn_of_nodeprep(name);
+        }
+
         let request = call::InviteUser {
             name: self.name,
             domain: self.domain,

@@ -208,12 +208,8 @@ pub(super) fn render(user: &UserDetails) -> String {
         .erasure_due
         .map(|due| format!("due at {} UTC", due.shown()));
     let state = match user.disabled {
-        Some(_) if erased.is_some() => "disabled, and scheduled for erasure",
-        Some(DisabledBy::Administrator) => "disabled by an administrator",
-        Some(DisabledBy::Directory) => {
-            "disabled, because the user was removed, disabled or renamed in the directory"
-        }
-        None => presence(user.devices.len()),
+        Some(_) => format!("disabled {}", user.described_reasons()),
+        None => presence(user.devices.len()).to_owned(),
     };
     let log_in = match (user.directory, user.keys.as_slice()) {
         (true, _) => "directory".to_owned(),
@@ -224,10 +220,11 @@ pub(super) fn render(user: &UserDetails) -> String {
         ("User", user.name.clone()),
         ("Address", user.jid.clone()),
         ("Name", user.display_name.clone()),
-        ("State", state.to_owned()),
+        ("State", state),
         ("Erasure", erased.unwrap_or_default()),
         ("Login", log_in),
         ("Groups", user.groups.join(", ")),
+        ("Roles", user.roles.join(", ")),
         ("Waiting", user.waiting.to_string()),
     ];
     let devices = user.devices.iter().map(|it| {

@@ -32,6 +32,7 @@ impl Rename {
             Some((_, domain)) if !new_name.contains('@') => format!("{new_name}@{domain}"),
             _ => new_name.clone(),
         };
+        super::warn_of_nodeprep(&new);
         if self.consent.is_needed() {
             let warning = format!(
                 "The sessions of {old} will end, and each device must log in again as {new}"

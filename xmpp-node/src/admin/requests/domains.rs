@@ -154,6 +154,16 @@ impl Node {
         if !users.is_empty() && !with_users {
             return Err(has_users(&format!("{} users", users.len())));
         }
+
+        let rooms = self.streams.applied.router().rooms_ending_with(name).len();
+        if rooms > 0 && !with_users && name != self.settings.domain {
+            let text = format!("name: {name} has {rooms} rooms in a wildcard room service");
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+                "remove the rooms first, or remove the domain together with its users, which also \
+                 erases these rooms",
+            ));
+        }
+
         let remove = async |name: String| match self
             .consensus
             .configure(&Command::RemoveUser { name: &name })

@@ -70,9 +70,11 @@ fn survey(
             Target::Retention(_, days) => archive_days = Some(*days),
         }
     }
+    let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));
     let single_rooms: BTreeSet<String> = single_rooms
         .iter()
         .filter_map(|name| Some(router.room_jid(name)?.to_string()))
+        .chain(of_tenants.map(|it| it.to_string()))
         .collect();
     let last_expired = archive_days.map(|days| now.saturating_sub(u64::from(days) * DAY + 1));
 

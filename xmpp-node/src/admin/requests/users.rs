@@ -10,6 +10,7 @@ mod link;
 mod lists;
 mod lock_out;
 mod rename;
+mod roles;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;

@@ -2,6 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
+use xmpp_core::modules::muc::TENANT_GRACE_DAYS;
 use xmpp_node_api::admin::{
     AdminError, Domain, DomainPart, DomainStatus, ErasureTarget, ErrorCode, MAX_PAGE, Request,
     Search, call,
@@ -210,6 +211,10 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
             }
             (erased)
             (form.field(Kind::Name, "confirm", "Type the domain name to confirm", "", ""))
+        }
+        p.note {
+            "Room services below this domain go out of service, unless they are set up for other domains too. "
+            "They are erased after " (TENANT_GRACE_DAYS) " days, or when the domain is added again."
         }
     };
     admin.dialog(

@@ -5,7 +5,7 @@ mod invitations;
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{DisabledBy, UserDetails, call};
+use xmpp_node_api::admin::{UserDetails, call};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::form::Form;
@@ -109,19 +109,11 @@ fn state(user: &UserDetails) -> Markup {
 }
 
 fn account(user: &UserDetails) -> Markup {
-    let erased = user.erasure_due.map(|due| {
-        format!(
-            "and scheduled for erasure at {} UTC. Enable the user to cancel the erasure.",
-            due.shown()
-        )
-    });
-    let by = match user.disabled {
-        Some(_) if erased.is_some() => erased.as_deref().unwrap_or_default(),
-        Some(DisabledBy::Administrator) => "by an administrator",
-        Some(DisabledBy::Directory) => {
-            "because the user was removed, disabled or renamed in the directory"
+    let by = html! {
+        (user.described_reasons())
+        @if let Some(due) = user.erasure_due {
+            ". The erasure is due at " (due.shown()) " UTC. Enable the user to cancel it."
         }
-        None => "",
     };
     let log_in = html! {
         @if user.directory { "Directory" }

@@ -93,6 +93,9 @@ impl Node {
                 );
                 return Err(exists(address.as_str()).with_fix(fix));
             }
+            Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
+                return Err(self.confusable_name(address.as_str()));
+            }
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text =
                     format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");

@@ -5,7 +5,8 @@ use xmpp_core::modules::{accounts, erasure, shared_roster};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_node_api::admin::{
-    AdminError, Device, DisabledBy, ErrorCode, Only, Search, User, UserDetails, UserPage,
+    AdminError, Device, DisabledBy, DisabledReason, ErrorCode, Only, Search, User, UserDetails,
+    UserPage,
 };
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
@@ -64,8 +65,10 @@ impl Node {
         let found = {
             let router = self.streams.applied.router();
             let user = router.user(&name).filter(|it| !it.is_temporary());
-            user.zip(BareJid::of(&jid))
-                .map(|(user, jid)| details(&router, jid, user, &members))
+            user.zip(BareJid::of(&jid)).map(|(user, jid)| UserDetails {
+                roles: super::roles::of(&router, jid),
+                ..details(&router, jid, user, &members)
+            })
         };
         match found {
             Some(user) => Ok(user),
@@ -124,6 +127,13 @@ fn details(
     let keys = [(Hash::Sha256, "SCRAM-SHA-256"), (Hash::Sha1, "SCRAM-SHA-1")].into_iter();
     let keys = keys
         .filter(|(hash, _)| !user.credentials.sealed.is_empty() && account.lacks != Some(*hash));
+    let reasons = account.reasons().map(|by| match by {
+        accounts::DisabledBy::Administrator => DisabledReason::Administrator,
+        accounts::DisabledBy::Erasure => DisabledReason::Erasure,
+        accounts::DisabledBy::Import => DisabledReason::Import,
+        accounts::DisabledBy::Directory => DisabledReason::Directory,
+    });
+
     UserDetails {
         name: router.name_of(jid).to_owned(),
         jid: jid.to_string(),
@@ -135,6 +145,8 @@ fn details(
             | accounts::DisabledBy::Erasure
             | accounts::DisabledBy::Import => DisabledBy::Administrator,
         }),
+        disabled_reasons: reasons.collect(),
+        roles: Vec::new(),
         erasure_due: erasure::schedule(router)
             .get(&erasure::Target::User(jid.to_jid()))
             .map(|it| Timestamp::from_unix_ms(it.due)),

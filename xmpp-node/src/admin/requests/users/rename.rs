@@ -121,7 +121,7 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
         ),
         RenameObstacle::Jitsi => (
             ErrorCode::Conflict,
-            format!("name: {user} is the account of a Jitsi service"),
+            format!("name: {user} or {new} is the account of a Jitsi service"),
             "change the user name in Jitsi's configuration instead".to_owned(),
         ),
     };

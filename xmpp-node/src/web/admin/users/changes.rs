@@ -2,7 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AdminError, DisabledBy, ErasureTarget, Request, UserDetails};
+use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails};
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
@@ -151,7 +151,7 @@ async fn enable(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "enabled");
     }
     let fields = html! {
-        @if user.disabled == Some(DisabledBy::Directory) { p.note { "This user was removed, disabled or renamed in the directory. To allow logins, also restore the directory entry or set a password. Do not enable the account for a new person with the same name, who could get its data." } }
+        @if user.reasons().contains(&DisabledReason::Directory) { p.note { "This user was removed, disabled or renamed in the directory. To allow logins, also restore the directory entry or set a password. Do not enable the account for a new person with the same name, who could get its data." } }
         p { "The user will be able to log in again and receive any offline messages." }
     };
     dialog(
@@ -291,6 +291,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     let fields = html! {
         p { "This erases the user's contacts, message archive, files and offline messages. This cannot be undone." }
         (erased)
+        @if !user.roles.is_empty() { p.note { "Settings name this user as " (user.roles.join(", ")) ". Assign these roles to somebody else." } }
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
     dialog(

@@ -1,0 +1,65 @@
+//! `xmpp user remove`.
+
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{ErasureTarget, Request};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
+
+use super::details;
+use crate::confirm::{Erasure, InScripts};
+use crate::terminal::inline;
+use crate::{Answer, Failure, Output, done, managed};
+
+pub(super) async fn remove(
+    client: &AdminClient,
+    output: Output,
+    name: String,
+    yes: bool,
+) -> Result<Answer, Failure> {
+    let erasure = Erasure {
+        warning: format!(
+            "The user {name} will lose all contacts, keys and history (`xmpp user disable` keeps them)"
+        ),
+        targets: &[ErasureTarget::User { name: name.clone() }],
+        rooms: &[],
+        word: "remove",
+        in_scripts: InScripts::Proceeds,
+    };
+    erasure.confirm(client, yes).await?;
+
+    // The removal itself reports an unknown user, and also works with nodes that cannot show one.
+    let user = details(client, &name).await.unwrap_or_default();
+    let warning = match user.roles.is_empty() {
+        true => None,
+        false => {
+            let level = Level(client.status().await?.level.unwrap_or_default().current);
+            Some(warning(&name, &user.roles, level))
+        }
+    };
+
+    let text = format!("removed {name}");
+    let answer = done(client, output, &Request::RemoveUser { name }, &text).await?;
+    if let Some(warning) = warning {
+        say(format_args!("{warning}"));
+    }
+    Ok(answer)
+}
+
+fn warning(name: &str, roles: &[String], level: Level) -> String {
+    let effect = match level >= Level::NAMES_IN_SETTINGS {
+        true => {
+            "The name was removed from these settings; a list that had no other entry now admits nobody"
+        }
+        false => {
+            "Until the cluster's upgrade is complete, a new user with this name would inherit them"
+        }
+    };
+    let fix = managed::either(
+        "assign the roles to somebody else",
+        "assign the roles to somebody else. Also remove the name from XmppCluster <cluster>, or \
+         the operator lists it again",
+    );
+
+    let (name, roles) = (inline(name), inline(&roles.join(", ")));
+    format!("Warning: {name} had these roles: {roles}. {effect}\nFix: {fix}\n")
+}
