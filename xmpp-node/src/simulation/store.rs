@@ -106,7 +106,7 @@ impl Database for Simulated {
             match record.change {
                 Change::Put(of, _) => all.insert(of),
                 Change::EraseAll(of) => all.remove(&of),
-                Change::Erase(..) | Change::Expire(..) => false,
+                Change::Erase(..) | Change::Expire(..) | Change::Replace(..) => false,
             };
         }
         Ok(all.into_iter().collect())

@@ -44,7 +44,7 @@ impl Writer<'_> {
         if done < trimmed && dropped.is_none() && self.store.others().iter().any(may_give) {
             return Ok(false);
         }
-        let is_erasure = |it: &&Record| !matches!(it.change, Change::Put(..));
+        let is_erasure = |it: &&Record| !matches!(it.change, Change::Put(..) | Change::Replace(..));
         let (erasures, through): (Vec<_>, _) = if let Some(batch) = &dropped {
             (
                 batch.records.iter().filter(is_erasure).cloned().collect(),

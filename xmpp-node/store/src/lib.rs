@@ -3,6 +3,9 @@
 //! All calls block, so a node makes them on threads. A database keeps erasures for ever, as a few numbers without text: so
 //! [`Database::read`] can bring a copy of any age up to date. From schema version 2 on, an erasure of single rows replaces an earlier one of
 //! the same ids, so a row that is erased and added again any number of times takes constant space.
+//!
+//! A replacement changes its row in place, and is noted among the erasures. [`Database::read`] then
+//! returns the new content twice: under the number of the row, and under that of the replacement.
 
 mod index;
 #[cfg(feature = "postgresql")]

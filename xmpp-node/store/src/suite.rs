@@ -30,6 +30,8 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     an_id_of_any_time_names_the_last_visible_row_with_its_tag(&*new());
     collections_are_listed_unless_they_are_erased(&*new());
     updates::an_erasure_replaces_the_previous_one_of_its_row(&*new(), &*new());
+    updates::a_replaced_row_keeps_its_place_also_in_a_copy(&*new(), &*new());
+    archives::both_forms_of_sigma_match_in_the_index(&*new());
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
@@ -76,6 +78,13 @@ pub(crate) fn put(of: u64, time: u64, tag: u64, body: &str) -> Change {
             data,
         },
     )
+}
+
+pub(crate) fn replace(of: u64, id: RowId, body: &str) -> Change {
+    match put(of, id.time, id.tag, body) {
+        Change::Put(of, row) => Change::Replace(of, row),
+        other => other,
+    }
 }
 
 pub(crate) fn batch(after: u64, changes: impl IntoIterator<Item = Change>) -> Batch {
@@ -326,6 +335,7 @@ impl History {
             1..=2 => Change::Expire(collection(of).content, self.random.u64(90..=self.now)),
             3..=7 => Change::erase(collection(of), self.id(of)),
             8..=10 => Change::Erase(collection(of), self.id(of), self.random.u64(..)),
+            90.. => replace(of, self.id(of), WORDS[self.random.usize(..4)]),
             kind => {
                 // An import adds rows with old times.
                 let time = if kind < 20 {

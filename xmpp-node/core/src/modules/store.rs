@@ -24,8 +24,8 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
-    append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, reply, row_id,
-    secret, within_quota,
+    append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, replace, reply,
+    row_id, secret, within_quota,
 };
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
@@ -187,7 +187,7 @@ impl Journal {
         let mut between = self.after(from).take_while(|it| it.number <= to);
         (self.trimmed <= from && to <= self.last)
             && between.all(|it| match it.change {
-                Change::Put(of, _) => of != collection,
+                Change::Put(of, _) | Change::Replace(of, _) => of != collection,
                 Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => it.number <= erased,
             })
     }
@@ -195,7 +195,10 @@ impl Journal {
     /// The records after `from` that affect a collection: its rows, and the erasures that can hide some.
     pub fn affecting(&self, collection: Collection, from: u64) -> impl Iterator<Item = &Record> {
         self.after(from).filter(move |it| match it.change {
-            Change::Put(of, _) | Change::Erase(of, ..) | Change::EraseAll(of) => of == collection,
+            Change::Put(of, _)
+            | Change::Replace(of, _)
+            | Change::Erase(of, ..)
+            | Change::EraseAll(of) => of == collection,
             Change::Expire(content, _) => content == collection.content,
         })
     }

@@ -40,7 +40,10 @@ impl Term {
     pub(crate) fn of_query(query: &Query) -> Vec<Self> {
         let mut terms = Vec::new();
         for word in &query.words {
-            grams(&word.to_lowercase(), |it| terms.push(it));
+            // Both forms of sigma match each other, but have different n-grams.
+            for part in word.to_lowercase().split(['σ', 'ς']) {
+                grams(part, |it| terms.push(it));
+            }
         }
         terms.sort_unstable();
         terms.dedup();

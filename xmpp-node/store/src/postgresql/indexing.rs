@@ -19,7 +19,7 @@ use crate::index::{
 
 const MESSAGES: i16 = Content::Messages as i16;
 
-/// Makes a statement that adds or deletes rows also remove their blocks. It returns the number of rows as `count`.
+/// Makes a statement that adds, changes or deletes rows also remove their blocks. It returns the number of rows as `count`.
 pub(super) fn tracked(statement: &str, adds: bool, is_upgraded: bool) -> String {
     let changed =
         format!("changed AS ({statement} RETURNING r.collection, r.content, r.time, r.number)");

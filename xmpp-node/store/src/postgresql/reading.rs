@@ -11,7 +11,7 @@ use xmpp_core::modules::store::{Answer, Collection, Failure, PAGE_ROWS, Query, R
 
 use super::candidates::{Candidates, Part};
 use super::connection::Fault;
-use super::schema::{self, VISIBLE, signed, tag, unsigned, within};
+use super::schema::{self, REPLACE, VISIBLE, signed, tag, unsigned, within};
 use crate::index::{Place, Range, Term};
 use crate::{BATCH_BYTES, Batch, QUERY_TIME, Selection};
 
@@ -19,10 +19,14 @@ const ROWS: usize = 2000;
 
 /// A statement for the first rows that fulfil a condition, within the bounds.
 pub(super) fn bounded(condition: &str, order: &str, rows: usize) -> String {
+    bounded_from("xmpp_rows", condition, order, rows)
+}
+
+fn bounded_from(table: &str, condition: &str, order: &str, rows: usize) -> String {
     format!(
         "SELECT * FROM (
             SELECT *, sum(octet_length(data)) OVER (ORDER BY {order} ROWS UNBOUNDED PRECEDING) AS bytes
-            FROM (SELECT * FROM xmpp_rows r WHERE {condition} ORDER BY {order} LIMIT {rows}) r) r
+            FROM (SELECT * FROM {table} r WHERE {condition} ORDER BY {order} LIMIT {rows}) r) r
          WHERE bytes - octet_length(data) < {BATCH_BYTES} ORDER BY {order}"
     )
 }
@@ -51,12 +55,22 @@ pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Resul
         ROWS,
     );
     let erasures = format!(
-        "SELECT *, 0::bigint AS bytes FROM xmpp_erasures WHERE number > $1 AND number <= $2 ORDER BY number LIMIT {ROWS}"
+        "SELECT *, 0::bigint AS bytes FROM xmpp_erasures WHERE number > $1 AND number <= $2 AND kind <> {REPLACE}
+         ORDER BY number LIMIT {ROWS}"
     );
+    let replaced = format!(
+        "(SELECT e.number, r.* FROM xmpp_erasures e, LATERAL (
+            SELECT collection, content, time, tag, peer, data FROM xmpp_rows r
+            WHERE collection = e.collection AND time = e.time AND tag = e.tag AND number + 0 < e.number AND {VISIBLE} LIMIT 1) r
+          WHERE e.kind = {REPLACE})"
+    );
+    let replacements = bounded_from(&replaced, "number > $1 AND number <= $2", "number", ROWS);
+
     let mut records = Vec::new();
     for (statement, record) in [
         (rows, schema::put as fn(&_) -> _),
         (erasures, schema::erasure),
+        (replacements, schema::replacement),
     ] {
         let range = (signed(after), signed(through));
         let found = client

@@ -63,6 +63,7 @@ const PRESENT: &str = "SELECT num_nonnulls(to_regclass('xmpp_store'), to_regclas
 pub(super) const ERASE: i16 = 0;
 pub(super) const ERASE_ALL: i16 = 1;
 pub(super) const EXPIRE: i16 = 2;
+pub(super) const REPLACE: i16 = 3;
 
 /// The condition that no pending erasure hides the row `r`. Unlike `NOT EXISTS`, it cannot become a join that loses the order.
 pub(super) const VISIBLE: &str = "
@@ -166,6 +167,14 @@ pub(super) fn put(found: &tokio_postgres::Row) -> Result<Record, Fault> {
     Ok(Record {
         number: unsigned(found, "number")?,
         change: Change::Put(collection(found)?, row(found)?),
+    })
+}
+
+/// The record that has replaced a row, from that row with the number of the replacement.
+pub(super) fn replacement(found: &tokio_postgres::Row) -> Result<Record, Fault> {
+    Ok(Record {
+        number: unsigned(found, "number")?,
+        change: Change::Replace(collection(found)?, row(found)?),
     })
 }
 

@@ -2,11 +2,11 @@
 
 use tokio_postgres::Client;
 use tokio_postgres::types::{ToSql, Type};
-use xmpp_core::modules::store::{Change, Collection, Record, RowId};
+use xmpp_core::modules::store::{Change, Collection, Record, Row, RowId};
 
 use super::connection::Fault;
 use super::indexing::tracked;
-use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, signed, tag};
+use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, REPLACE, signed, tag};
 
 /// The most rows that one purge deletes, and the most erasures that it looks at.
 const PURGED_ROWS: i64 = 1000;
@@ -32,7 +32,7 @@ impl Columns {
     }
 }
 
-/// Adds rows and erasures. Single rows are erased at once; the other erasures stay pending.
+/// Adds rows and erasures. Single rows are erased or replaced at once; the other erasures stay pending.
 pub(super) async fn insert(
     client: &Client,
     records: impl Iterator<Item = &Record>,
@@ -40,6 +40,7 @@ pub(super) async fn insert(
 ) -> Result<(), Fault> {
     let (mut rows, mut peers, mut data) = (Columns::default(), Vec::new(), Vec::new());
     let (mut erasures, mut last_tags, mut kinds) = (Columns::default(), Vec::new(), Vec::new());
+    let mut replacements = Vec::new();
     for Record { number, change } in records {
         let (kind, of, id, last) = match *change {
             Change::Put(of, ref row) => {
@@ -47,6 +48,10 @@ pub(super) async fn insert(
                 peers.push(row.peer.as_bytes());
                 data.push(&row.data.0[..]);
                 continue;
+            }
+            Change::Replace(of, ref row) => {
+                replacements.push((*number, of, row));
+                (REPLACE, of, row.id, row.id.tag)
             }
             Change::Erase(of, id, last) => (ERASE, of, id, last),
             Change::EraseAll(of) => (ERASE_ALL, of, RowId::default(), 0),
@@ -84,7 +89,7 @@ pub(super) async fn insert(
         client
             .execute_typed(
                 "INSERT INTO xmpp_erasures (number, collection, time, tag, content, last_tag, kind, pending)
-                 SELECT *, kind <> 0 FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given (n, c, t, g, o, l, kind)",
+                 SELECT *, kind IN (1, 2) FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given (n, c, t, g, o, l, kind)",
                 &[
                     (&erasures.numbers, Type::INT8_ARRAY),
                     (&erasures.collections, Type::INT8_ARRAY),
@@ -114,6 +119,35 @@ pub(super) async fn insert(
             supersede(client, &erasures.numbers).await?;
         }
     }
+    for (number, of, row) in replacements {
+        overwrite(client, number, of, row, is_upgraded).await?;
+    }
+    Ok(())
+}
+
+/// Gives the rows below `number` that have the id of `new` its content.
+async fn overwrite(
+    client: &Client,
+    number: u64,
+    collection: Collection,
+    new: &Row,
+    is_upgraded: bool,
+) -> Result<(), Fault> {
+    let update = "UPDATE xmpp_rows r SET peer = $1, data = $2
+        WHERE collection = $3 AND time = $4 AND tag = $5 AND number + 0 < $6";
+    client
+        .execute_typed(
+            &tracked(update, false, is_upgraded),
+            &[
+                (&new.peer.as_bytes(), Type::BYTEA),
+                (&&new.data.0[..], Type::BYTEA),
+                (&signed(collection.number), Type::INT8),
+                (&signed(new.id.time), Type::INT8),
+                (&tag(new.id.tag), Type::INT8),
+                (&signed(number), Type::INT8),
+            ],
+        )
+        .await?;
     Ok(())
 }
 
@@ -195,7 +229,7 @@ pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, Fa
                 of.number,
             ),
             Change::Expire(content, time) => ("content = $1 AND time < $2", content, time),
-            Change::Put(..) | Change::Erase(..) => continue,
+            Change::Put(..) | Change::Erase(..) | Change::Replace(..) => continue,
         };
         let numbers =
             format!("SELECT number FROM xmpp_rows WHERE {hidden} AND number + 0 < $3 LIMIT $4");

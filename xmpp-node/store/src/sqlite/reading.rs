@@ -8,7 +8,7 @@ use xmpp_core::modules::store::{
 };
 
 use super::indexing::walk;
-use super::writing::{COLLECTION, ROWS, TIME};
+use super::writing::{COLLECTION, REPLACEMENT, ROWS, TIME};
 use super::{
     NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of,
 };
@@ -198,7 +198,9 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
     let mut found = erasures.query([signed(after), signed(through)])?;
     let mut bytes = 0;
     while let Some(it) = found.next()? {
-        let record = erasure(it)?;
+        let Some(record) = erasure(connection, it)? else {
+            continue;
+        };
         bytes += record.size();
         through = if bytes >= BATCH_BYTES {
             record.number
@@ -255,7 +257,8 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
     })
 }
 
-fn erasure(columns: &rusqlite::Row<'_>) -> Result<Record, Error> {
+/// The record of a row of `erasures`; `None` for a replacement whose row is gone.
+fn erasure(connection: &Connection, columns: &rusqlite::Row<'_>) -> Result<Option<Record>, Error> {
     let (number, kind, key, time, first, last): (i64, i64, i64, i64, i64, i64) =
         columns.try_into()?;
     let (collection, time) = (collection_of(key)?, time.cast_unsigned());
@@ -268,6 +271,22 @@ fn erasure(columns: &rusqlite::Row<'_>) -> Result<Record, Error> {
             },
             tag_of(last),
         ),
+        REPLACEMENT => {
+            let id = RowId {
+                time,
+                tag: tag_of(first),
+            };
+            let found = place(connection, key, id, &Hidden::of(connection, key)?)?;
+            let Some((_, replaced)) = found.filter(|it| it.1 < number) else {
+                return Ok(None);
+            };
+
+            let sql = format!("SELECT {COLUMNS} FROM rows WHERE number = ?");
+            let found = connection
+                .prepare_cached(&sql)?
+                .query_row([replaced], |it| Ok(row(it)));
+            Change::Replace(collection, found??)
+        }
         COLLECTION => Change::EraseAll(collection),
         TIME if key == content_key(collection.content) => Change::Expire(collection.content, time),
         _ => {
@@ -276,8 +295,8 @@ fn erasure(columns: &rusqlite::Row<'_>) -> Result<Record, Error> {
             )));
         }
     };
-    Ok(Record {
+    Ok(Some(Record {
         number: number.cast_unsigned(),
         change,
-    })
+    }))
 }

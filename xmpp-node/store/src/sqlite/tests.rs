@@ -320,3 +320,20 @@ fn updates_of_an_item_take_no_space_and_force_no_checkpoint() {
     purge(&database);
     assert_eq!(wal(), 0);
 }
+
+#[test]
+fn a_member_that_is_behind_does_not_bring_back_a_replaced_message() {
+    let ((_one, database), (_other, behind)) = (new(), new());
+    let id = xmpp_core::modules::store::RowId { time: 1, tag: 1 };
+    append(&behind, [put(0, 1, 1, "secret")]);
+    append(
+        &database,
+        [put(0, 1, 1, "secret"), crate::suite::replace(0, id, "gone")],
+    );
+
+    let before = database.read(0, 2);
+    database
+        .replace(&behind.read(0, 1).expect("read"))
+        .expect("done");
+    assert_eq!(database.read(0, 2), before);
+}

@@ -15,6 +15,7 @@ use crate::{Batch, Error};
 pub(super) const ROWS: i64 = 0;
 pub(super) const COLLECTION: i64 = 1;
 pub(super) const TIME: i64 = 2;
+pub(super) const REPLACEMENT: i64 = 3;
 
 pub(super) const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
 
@@ -144,6 +145,13 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        for record in &batch.records {
+            // The row stays damaged, and is fetched again when it is read next.
+            if is_outdated(&transaction, record)? {
+                return Ok(());
+            }
+        }
+
         let deleted = indexing::delete(
             &transaction,
             "DELETE FROM rows WHERE number > ? AND number <= ?",
@@ -217,6 +225,41 @@ fn insert(
     Ok(())
 }
 
+/// Gives the rows with the id of `new` its content, under the numbers that they have.
+fn overwrite(connection: &Connection, collection: Collection, new: &Row) -> Result<(), Error> {
+    let id = [key(collection), signed(new.id.time), tag_key(new.id.tag)];
+    let numbers: Vec<i64> = connection
+        .prepare_cached("SELECT number FROM rows WHERE collection = ? AND time = ? AND tag = ?")?
+        .query_map(id, |it| it.get(0))?
+        .collect::<Result<_, _>>()?;
+
+    let mut statement = connection.prepare_cached(INSERT)?;
+    for number in numbers {
+        indexing::delete(connection, "DELETE FROM rows WHERE number = ?", &[number])?;
+        insert(&mut statement, number.cast_unsigned(), collection, new)?;
+    }
+    Ok(())
+}
+
+/// Whether a record from another database has a message that was replaced in this one.
+fn is_outdated(connection: &Connection, record: &Record) -> Result<bool, Error> {
+    let Change::Put(of, Row { id, .. }) = record.change else {
+        return Ok(false);
+    };
+
+    let mut later = connection.prepare(
+        "SELECT 1 FROM erasures WHERE number > ? AND kind = ? AND collection = ? AND time = ? AND first = ?",
+    )?;
+    let note = [
+        signed(record.number),
+        REPLACEMENT,
+        key(of),
+        signed(id.time),
+        tag_key(id.tag),
+    ];
+    Ok(!record.change.is_tombstone() && later.exists(note)?)
+}
+
 /// Whether two records give an item, such as a read marker, a new value. That is frequent, and the old value is not worth a checkpoint.
 fn is_update(erasure: &Record, next: &Record) -> bool {
     matches!(&next.change, Change::Put(of, row) if of.content == Content::Items && erasure.change == Change::erase(*of, row.id))
@@ -237,7 +280,7 @@ fn supersede(connection: &Connection, note: [i64; 6]) -> Result<(), Error> {
     Ok(())
 }
 
-/// Hides the rows that a record erases, and returns its row for the table `erasures`. It may have been done before.
+/// Hides the rows that a record erases or replaces, and returns its row for the table `erasures`. It may have been done before.
 fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
     let run = |sql: &str, values: &[i64]| {
         connection
@@ -264,6 +307,11 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
                 &[key, time, first, last],
             )?;
             [number, ROWS, key, time, first, last]
+        }
+        Change::Replace(collection, ref row) => {
+            overwrite(connection, collection, row)?;
+            let (time, tag) = (signed(row.id.time), tag_key(row.id.tag));
+            [number, REPLACEMENT, key(collection), time, tag, tag]
         }
         Change::EraseAll(collection) => {
             run(

@@ -54,6 +54,7 @@ pub(super) fn indexed_queries_equal_the_model(seed: u64, database: &dyn Database
                 }
                 2 => id.time = old.time,
                 3 => changes.push(Change::Expire(Content::Messages, 1000 + 15 * round)),
+                4 => changes.push(super::replace(0, old, WORDS[0])),
                 _ => {}
             }
             let body = [(); 2].map(|()| WORDS[random.usize(..WORDS.len())]);
@@ -159,4 +160,22 @@ pub(crate) fn queries_for_the_oldest_row() -> Vec<Query> {
     queries[6].ids = id(0, 0);
     queries[7].times = 0..=0;
     queries
+}
+
+pub(super) fn both_forms_of_sigma_match_in_the_index(database: &dyn Database) {
+    let bodies = ["ΟΔΟΣΤΡΩΜΑ", "οδος", "ΟΔΟΙ"];
+    super::append(
+        database,
+        (0..120).map(|it| put(0, it, it, bodies[it as usize % 3])),
+    );
+    index(database);
+
+    for word in ["ΟΔΟΣ", "οδοσ"] {
+        let query = Query {
+            words: vec![word.to_owned()],
+            ..Query::of(collection(0))
+        };
+        let page = database.query(&query).expect("read").expect("a page");
+        assert_eq!(page.rows.len(), 80, "{word}");
+    }
 }

@@ -1,8 +1,8 @@
-//! Rows that are erased and added again with the same id.
+//! Rows that are replaced, or erased and added again with the same id.
 
 use xmpp_core::modules::store::{Change, Query, RowId};
 
-use super::{append, collection, index, put};
+use super::{append, collection, index, put, replace};
 use crate::Database;
 
 pub(super) fn an_erasure_replaces_the_previous_one_of_its_row(
@@ -38,5 +38,36 @@ pub(super) fn an_erasure_replaces_the_previous_one_of_its_row(
         assert_eq!(changes, [&update(7, 5)[..], &[erasure(8)]].concat());
         let page = it.query(&query).expect("read").expect("a page");
         assert_eq!(page.rows.len(), 1);
+    }
+}
+
+pub(super) fn a_replaced_row_keeps_its_place_also_in_a_copy(
+    database: &dyn Database,
+    copy: &dyn Database,
+) {
+    let id = |tag| RowId { time: 5, tag };
+    for it in [database, copy] {
+        append(it, (0..120).map(|tag| put(0, 5, tag, "text")));
+        index(it);
+    }
+
+    append(database, [3, 999].map(|tag| replace(0, id(tag), "gone")));
+    let batch = database.read(120, u64::MAX).expect("read");
+    assert_eq!(copy.write(&batch), Ok(122));
+
+    for it in [database, copy] {
+        let tags = |after, word: &str| {
+            let query = Query {
+                after,
+                words: vec![word.to_owned()],
+                ..Query::of(collection(0))
+            };
+            let page = it.query(&query).expect("read").expect("a page");
+            Vec::from_iter(page.rows.iter().map(|row| row.id.tag))
+        };
+        assert_eq!(tags(vec![], "gone"), [3]);
+        for after in [2, 3] {
+            assert_eq!(tags(vec![id(after)], "text"), Vec::from_iter(4..120));
+        }
     }
 }

@@ -50,8 +50,8 @@ impl MessageId {
         Self::new(cx, collection, message).map(Some)
     }
 
-    /// The same for a message to all occupants of a room. Each gets a time of its own: the tombstone of a moderator is a later record,
-    /// and would lose its place among rows of the same time.
+    /// The same for a message to all occupants of a room. Each gets a time of its own, because below
+    /// [`Level::TOMBSTONES_IN_PLACE`] a tombstone follows all rows of the same time.
     pub(super) fn of_room(
         cx: &mut Effects<'_>,
         room: BareJid<'_>,
@@ -80,6 +80,20 @@ impl MessageId {
         let data = Data(String::from(message.forwarded(added)).into());
         let (id, peer) = (self.id, peer.to_owned());
         store::append(cx, Change::Put(self.collection, Row { id, peer, data }));
+    }
+
+    /// Replaces the message by a tombstone. An imported one keeps the id under which it is `known`.
+    pub(super) fn replace(
+        self,
+        cx: &mut Effects<'_>,
+        (owner, known): (BareJid<'_>, &str),
+        peer: &str,
+        tombstone: &RoutedStanza,
+    ) {
+        let foreign = (known != self.id.to_string()).then(|| stanza_id(known, owner));
+        let data = Data(String::from(tombstone.forwarded(&foreign.unwrap_or_default())).into());
+        let (id, peer) = (self.id, peer.to_owned());
+        store::replace(cx, self.collection, Row { id, peer, data });
     }
 }
 

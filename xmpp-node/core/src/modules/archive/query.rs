@@ -7,6 +7,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::modules::store::{Collection, PAGE_ROWS, Query, RowId};
 use crate::ns;
+use crate::router::Level;
 use crate::tag::Child;
 
 /// The messages of a page, unless the client names a number.
@@ -32,7 +33,11 @@ pub(super) fn form() -> DataForm {
         .with(fields.map(|(var, kind)| Field::new(var, kind, "")))
 }
 
-pub(super) fn read(request: &Child<'_>, collection: Collection) -> Result<Query, StanzaCondition> {
+pub(super) fn read(
+    request: &Child<'_>,
+    collection: Collection,
+    level: Level,
+) -> Result<Query, StanzaCondition> {
     let mut query = Query {
         limit: PAGE,
         ..Query::of(collection)
@@ -49,7 +54,7 @@ pub(super) fn read(request: &Child<'_>, collection: Collection) -> Result<Query,
             .map(|it| it.text())
             .filter(|it| !it.is_empty())
         {
-            filter(&mut query, &var, value.trim_ascii())?;
+            filter(&mut query, &var, value.trim_ascii(), level)?;
         }
     }
     for child in request
@@ -82,7 +87,7 @@ pub(super) fn read(request: &Child<'_>, collection: Collection) -> Result<Query,
         .ok_or(StanzaCondition::NotAcceptable)
 }
 
-fn filter(query: &mut Query, var: &str, value: &str) -> Result<(), StanzaCondition> {
+fn filter(query: &mut Query, var: &str, value: &str, level: Level) -> Result<(), StanzaCondition> {
     match var {
         "FORM_TYPE" if value != MAM => return Err(StanzaCondition::BadRequest),
         // The archive of a user has no messages of rooms.
@@ -94,6 +99,11 @@ fn filter(query: &mut Query, var: &str, value: &str) -> Result<(), StanzaConditi
         "before-id" => query.before.push(id(value)),
         "ids" => query.ids.push(id(value)),
         // The second name is ejabberd's, which clients use too.
+        FULLTEXT | "withtext" if level >= Level::UNICODE_SEARCH_TERMS => {
+            query
+                .words
+                .extend(value.split_whitespace().map(str::to_owned));
+        }
         FULLTEXT | "withtext" => query
             .words
             .extend(value.split_ascii_whitespace().map(str::to_owned)),

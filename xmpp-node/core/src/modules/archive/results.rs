@@ -36,7 +36,7 @@ pub(super) fn begin(
         (Some("get"), "query") => {
             return Outcome::Result(element("query").ns(MAM).child(query::form().xml()));
         }
-        (Some("set"), "query") => query::read(&payload, collection),
+        (Some("set"), "query") => query::read(&payload, collection, cx.level()),
         (Some("get"), "metadata") => Ok(Query {
             limit: 1,
             ..Query::of(collection)

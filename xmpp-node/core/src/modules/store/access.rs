@@ -11,7 +11,9 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
 use crate::modules::shares;
-use crate::router::{Budget, Effects, Party, Pool, Priority, Router, SessionId, checksum_numbers};
+use crate::router::{
+    Budget, Effects, Level, Party, Pool, Priority, Router, SessionId, checksum_numbers,
+};
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
@@ -66,7 +68,9 @@ pub(in crate::modules) fn last_row<'a>(
         .rev()
         .map_while(|it| match &it.change {
             Change::Put(of, row) => (row.id.time >= cx.now()).then_some((*of, row)),
-            Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => None,
+            Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) | Change::Replace(..) => {
+                None
+            }
         });
     rows.find(|(of, _)| *of == collection).map(|(_, row)| row)
 }
@@ -141,6 +145,16 @@ pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
         it.checksum = checksum_numbers([it.checksum, record.checksum()]);
         it.records.push_back(record);
     });
+}
+
+/// Replaces the message that has the id of this tombstone.
+pub(in crate::modules) fn replace(cx: &mut Effects<'_>, collection: Collection, tombstone: Row) {
+    if cx.level() >= Level::TOMBSTONES_IN_PLACE {
+        append(cx, Change::Replace(collection, tombstone));
+    } else {
+        append(cx, Change::erase(collection, tombstone.id));
+        append(cx, Change::Put(collection, tombstone));
+    }
 }
 
 /// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets [`Event::Answered`](crate::module::Event::Answered).

@@ -25,6 +25,14 @@ impl Model {
                 self.rows
                     .insert((*collection, row.id.time, record.number), row.clone()),
             ),
+            Change::Replace(collection, new) => {
+                let place = |number| (*collection, new.id.time, number);
+                for (_, row) in self.rows.range_mut(place(0)..=place(u64::MAX)) {
+                    if row.id == new.id {
+                        row.clone_from(new);
+                    }
+                }
+            }
             erasure => self
                 .rows
                 .retain(|(collection, ..), row| !erasure.erases(*collection, row.id)),

@@ -108,10 +108,12 @@ impl Query {
                     .is_some_and(|(bare, _)| bare == wanted)
         };
         let has_words = || {
-            let body = row.searched_text();
+            // The lower case of a sigma depends on whether it ends a word.
+            let folded = |lower: String| lower.replace('ς', "σ");
+            let body = folded(row.searched_text());
             self.words
                 .iter()
-                .all(|word| body.contains(&word.to_lowercase()))
+                .all(|word| body.contains(&folded(word.to_lowercase())))
         };
         self.times.contains(&row.id.time)
             && (self.ids.is_empty() || self.ids.iter().any(|it| it.names(row.id)))

@@ -8,6 +8,7 @@ use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::router::{checksum, checksum_numbers};
+use crate::tag::parsed;
 
 /// The bytes that a record counts for, besides the texts of its row.
 const OVERHEAD: u64 = 128;
@@ -32,6 +33,9 @@ pub enum Change {
     EraseAll(Collection),
     /// Erases all rows of this content whose time is lower.
     Expire(Content, u64),
+    /// Replaces the message with the id of this tombstone, if it exists. The row keeps its number,
+    /// and so its place. It needs [`TOMBSTONES_IN_PLACE`](crate::router::Level::TOMBSTONES_IN_PLACE).
+    Replace(Collection, Row),
 }
 
 /// What the rows of a collection are.
@@ -90,7 +94,9 @@ impl Record {
     #[must_use]
     pub fn size(&self) -> u64 {
         match &self.change {
-            Change::Put(_, row) => OVERHEAD + (row.peer.len() + row.data.0.len()) as u64,
+            Change::Put(_, row) | Change::Replace(_, row) => {
+                OVERHEAD + (row.peer.len() + row.data.0.len()) as u64
+            }
             Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => OVERHEAD,
         }
     }
@@ -98,7 +104,7 @@ impl Record {
     /// Of the text only the length is included, because its place in the log determines it.
     pub(super) fn checksum(&self) -> u64 {
         checksum_numbers(match &self.change {
-            Change::Put(collection, row) => {
+            Change::Put(collection, row) | Change::Replace(collection, row) => {
                 [self.size(), collection.number, row.id.time, row.id.tag]
             }
             Change::Erase(collection, id, last) => [*last, collection.number, id.time, id.tag],
@@ -115,11 +121,26 @@ impl Change {
         Self::Erase(collection, id, id.tag)
     }
 
+    /// Whether it writes a tombstone. A store that is read again can return such a record under
+    /// the number that had the message.
+    #[must_use]
+    pub fn is_tombstone(&self) -> bool {
+        let (Self::Put(of, row) | Self::Replace(of, row)) = self else {
+            return false;
+        };
+
+        let text = str::from_utf8(&row.data.0)
+            .ok()
+            .filter(|_| of.content == Content::Messages);
+        text.and_then(parsed)
+            .is_some_and(|it| it.child("retracted").is_some())
+    }
+
     /// Whether it erases a row that an earlier record has added.
     #[must_use]
     pub fn erases(&self, collection: Collection, id: RowId) -> bool {
         match *self {
-            Self::Put(..) => false,
+            Self::Put(..) | Self::Replace(..) => false,
             Self::Erase(of, first, last) => {
                 of == collection && id.time == first.time && (first.tag..=last).contains(&id.tag)
             }

@@ -269,6 +269,18 @@ impl Level {
     pub const NAMES_IN_SETTINGS: Self = V0_5;
     /// Nobody can read what a user has published while the erasure of that user is pending.
     pub const HIDDEN_PENDING_USERS: Self = V0_5;
+    /// A tombstone keeps the place of its message among the rows of the same time.
+    pub const TOMBSTONES_IN_PLACE: Self = V0_5;
+    /// Removing a message also removes its other versions, its queued copies and its files.
+    pub const COMPLETE_REMOVAL: Self = V0_5;
+    /// Any white space of Unicode separates search terms.
+    pub const UNICODE_SEARCH_TERMS: Self = V0_5;
+    /// The upload slots of a user end when the user's access is revoked.
+    pub const REVOKED_SLOTS: Self = V0_5;
+    /// With `token_affiliation`, Jitsi's focus cannot overrule a token.
+    pub const TOKEN_MODERATORS: Self = V0_5;
+    /// Recording and dialling in Jitsi need the moderator role or a feature in the token.
+    pub const FOCUS_REQUEST_FILTER: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.

@@ -377,3 +377,16 @@ fn a_deferred_page_holds_no_text_and_keeps_its_count_without_its_rows() {
     assert_eq!(erased, ["headline", "headline", "result"]);
     assert_eq!(types(&|_| Err(Failure::Unavailable))[0], "error");
 }
+
+#[test]
+fn xep_0431_any_space_separates_terms_and_a_final_sigma_matches_within_a_word() {
+    let (mut chat, bodies) = (Chat::new(), ["明日の会議は東京", "ΟΔΟΣΤΡΩΜΑ"]);
+    for body in bodies {
+        chat.write("ann", BOB, body);
+    }
+
+    for (terms, body) in ["東京\u{3000}会議", "ΟΔΟΣ"].into_iter().zip(bodies) {
+        let found = chat.query("ann", ANN, &[("withtext", terms)], "");
+        assert_eq!(found.bodies, [body]);
+    }
+}
