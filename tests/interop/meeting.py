@@ -256,13 +256,19 @@ class Party:
 
 
 class Focus(Party):
-    """Creates each room that it is asked for, and with `promotes` makes the first participant of a conference an owner."""
+    """Creates each room that it is asked for, and promotes participants as jicofo does, which reads no token.
 
-    def __init__(self, server: Server, promotes: bool = True) -> None:
+    If it `authenticates`, it promotes everybody from the domain of participants who has asked it for a conference. Otherwise it elects
+    the first participant, and the next one when that one leaves, unless an owner is present or the room is a breakout room.
+    """
+
+    def __init__(self, server: Server, authenticates: bool = False) -> None:
         super().__init__(server, f"focus@{AUTH}")
-        self.promotes, self.is_answering = promotes, True
+        self.authenticates, self.is_answering = authenticates, True
         self.rooms: set[str] = set()
-        self.owned: set[str] = set()
+        self.authenticated: set[str] = set()
+        self.members: dict[str, dict[str, dict[str, str]]] = {}
+        self.elected: dict[str, str] = {}
 
     def receive(self, text: str) -> None:
         stanza = ET.fromstring(text)
@@ -271,14 +277,36 @@ class Focus(Party):
             return self.answer(stanza)
         if stanza.tag.endswith("}presence") and nick == "focus" and stanza.get("type"):
             self.rooms.discard(room)
-            self.owned.discard(room)
-        elif stanza.tag.endswith("}presence") and nick != "focus" and self.promotes and "@muc." in room and room not in self.owned:
-            self.owned.add(room)
-            owner = f"<item affiliation='owner' jid='{item(stanza)['jid'].partition('/')[0]}'/>"
-            self.send(f"<iq type='set' id='owner' to='{room}'><query xmlns='{ROOMS}#admin'>{owner}</query></iq>")
+            self.members.pop(room, None)
+            self.elected.pop(room, None)
+        elif stanza.tag.endswith("}presence") and nick != "focus" and room in self.rooms:
+            self.follow(room, nick, stanza)
         super().receive(text)
 
+    def follow(self, room: str, nick: str, presence: ET.Element) -> None:
+        members = self.members.setdefault(room, {})
+        if presence.get("type"):
+            members.pop(nick, None)
+        elif f"@{HIDDEN}/" not in (member := item(presence))["jid"]:
+            if nick not in members and member["jid"] in self.authenticated:
+                self.promote(room, member)
+            members[nick] = member
+
+        if not self.authenticates and "@muc." in room and self.elected.get(room) not in members:
+            self.elected[room] = min(members, key=lambda it: members[it]["affiliation"] != "owner", default="")
+            if members:
+                self.promote(room, members[self.elected[room]])
+
+    def promote(self, room: str, member: dict[str, str]) -> None:
+        if member["affiliation"] != "owner":
+            owner = f"<item affiliation='owner' jid='{member['jid'].partition('/')[0]}'/>"
+            self.send(f"<iq type='set' id='owner' to='{room}'><query xmlns='{ROOMS}#admin'>{owner}</query></iq>")
+
     def answer(self, request: ET.Element) -> None:
+        asker = request.get("from", "").removeprefix(f"focus.{DOMAIN}/")
+        if self.authenticates and f"@{DOMAIN}/" in asker:
+            self.authenticated.add(asker)
+
         if (room := request[0].get("room")) not in self.rooms:
             self.rooms.add(room)
             self.send(f"<presence to='{room}/focus'><x xmlns='{ROOMS}'/></presence>")
@@ -293,12 +321,12 @@ def hang_up() -> None:
 
 
 @asynccontextmanager
-async def installation(cluster: Cluster, at: Node | None = None, promotes: bool = True, **settings: object) -> AsyncIterator[Focus]:
+async def installation(cluster: Cluster, at: Node | None = None, **settings: object) -> AsyncIterator[Focus]:
     """Jitsi with these settings and its focus. Afterwards the cluster is whole, and has nothing of Jitsi."""
     set_jitsi(cluster, **settings)
     try:
         await applied(cluster)
-        yield await Focus(cluster, promotes).start(at)
+        yield await Focus(cluster, authenticates="login" in settings).start(at)
     finally:
         hang_up()
         await cluster.whole()

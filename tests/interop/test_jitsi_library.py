@@ -80,7 +80,7 @@ async def test_a_conference_starts_with_a_lobby_and_tokens_decide_who_waits_unde
     leader, _ = await cluster.whole()
     login = {"tokens": {"tokens": {"keys": {"key": SECRET}}}}
     features = {"lobby_autostart": True, "token_lobby_bypass": True, "token_affiliation": True}
-    jitsi = installation(cluster, leader, False, login=login, features=features)
+    jitsi = installation(cluster, leader, login=login, features=features)
     async with jitsi, browser(cluster) as visit, Front(cluster, leader).open() as port:
         assert features.items() <= admin(cluster, "show_jitsi")["features"].items()
         arrive = partial(open_page, visit, tuple(newer_library()), port)

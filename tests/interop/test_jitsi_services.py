@@ -99,7 +99,7 @@ async def test_metadata_polls_files_permissions_and_tenants_outlive_the_leader(c
 @pytest.mark.harms
 async def test_guests_wait_for_their_host_while_the_leader_is_silent(cluster: Cluster) -> None:
     leader, (one, two) = await cluster.whole()
-    async with installation(cluster, one, False, login="passwords", guests=True, features={"wait_for_host": True}):
+    async with installation(cluster, one, login="passwords", guests=True, features={"wait_for_host": True}):
         admin(cluster, "put_user", name=f"ann@{DOMAIN}", password=PASSWORD)
         try:
             with pytest.raises(Refused, match="invalid-mechanism"):

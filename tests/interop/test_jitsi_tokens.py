@@ -102,7 +102,7 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
     leader, (one, _) = await cluster.whole()
     login = {"tokens": {"tokens": {"keys": {"key": SECRET}}}}
     features = {"token_affiliation": True, "file_sharing": True}
-    async with installation(cluster, one, False, login=login, guests=True, features=features):
+    async with installation(cluster, one, login=login, guests=True, features=features) as focus:
         context = {"user": {"name": "Ann", "moderator": True}, "features": {"file-upload": "true"}}
         ann = await Party(cluster, token=token(context=context)).start(one)
         bob = await Party(cluster, token=token(context={"user": {"name": "Bob"}, "features": {"file-upload": False}})).start(leader)
@@ -112,6 +112,9 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
         assert [item(it)["affiliation"] for it in own] == ["owner", "member", "owner", "none"]
         assert [len(permissions(it)) for it in own] == [0, 0, 9, 0], "the features of a token hold in place of the defaults"
         assert (await guest.presence(f"{ROOM}/ann")).findtext("{*}identity/{*}user/{*}name") == "Ann"
+        assert condition(await focus.take(lambda it: it.get("id") == "owner")) is None
+        kick = "<query xmlns='http://jabber.org/protocol/muc#admin'><item nick='guest' role='none'/></query>"
+        assert condition(await bob.ask(ROOM, kick, "set")) == "forbidden", "the focus has promoted Bob in vain"
         for party in (bob, guest):
             share(party, "refused")
             assert await party.refusal("filesharing") == "forbidden"
@@ -143,7 +146,7 @@ async def test_issuer_audience_subject_and_room_decide_and_the_domain_names_its_
     turn = {"type": "turns", "host": "turn.test", "port": 443, "transport": "tcp", "login": login}
     relays = [{"type": "stun", "host": "stun.test", "port": 3478, "transport": "udp"}, turn]
     settings = {"login": {"tokens": {"tokens": tokens}}, "guests": True, "relays": relays, "features": {"verify_subject": True}}
-    async with installation(cluster, None, False, **settings):
+    async with installation(cluster, **settings):
         assert await refusal(cluster, DOMAIN, token(iss="portal", aud=["other", "phones"])) is None
         for given, reason in (
             ("", "a token is required"), ("a.b", "malformed"), (token("another " + SECRET), "unknown key"), (token(exp=1), "expired"),

@@ -60,7 +60,8 @@ impl Reconciler {
         };
         // Without a request, what the chart would change is not known yet.
         let is_accepted = obstacle.is_none() && !(is_of_0_3 && entry.request.is_none());
-        if let Some(fault) = obstacle.or_else(|| needs_level(ctx, settings(entry)?)) {
+        let waits = || needs_level(ctx, settings(entry)?).or_else(|| chart_needs_level(ctx));
+        if let Some(fault) = obstacle.or_else(waits) {
             entry.hold_back(fault);
         }
 
@@ -155,4 +156,11 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Fault> {
         origin.unwrap_or_default()
     );
     Some(("WaitsForLevel", message))
+}
+
+/// The members would accept the request, but not enforce a module of the chart.
+fn chart_needs_level(ctx: &ReconcileContext<'_>) -> Option<Fault> {
+    let report = ctx.observed.secrets.chart.read().report;
+    let fault = report.level_fault(level(ctx.started_leader()?))?;
+    Some(("WaitsForLevel", format!("spec.jitsi.release: {fault}")))
 }

@@ -198,3 +198,23 @@ async fn an_upgrade_of_the_operator_changes_nobodys_access_without_approval() {
     assert_eq!(in_force(&member)["features"]["token_lobby_bypass"], true);
     assert_eq!(world.condition("JitsiReady").1, "Served");
 }
+
+#[tokio::test]
+async fn the_filter_modules_are_accepted_once_the_members_enforce_them() {
+    let (mut world, member) = beside_a_release("127.88.7.61").await;
+    let asked = json!({ "release": "jitsi" });
+    install(
+        &world,
+        &json!({ "XMPP_MODULES": "filter_iq_jibri,filter_iq_rayo" }),
+    );
+    assert_eq!(sent(&mut world, &asked).await, NOTHING);
+    is_held(
+        &world,
+        "WaitsForLevel",
+        "XMPP_MODULES requires cluster level 7",
+    );
+
+    member.state().level = 7;
+    assert_eq!(sent(&mut world, &asked).await, SET);
+    assert_eq!(world.condition("JitsiReady").1, "Served");
+}

@@ -85,7 +85,7 @@ struct Outcome {
     features: JitsiFeatures,
     #[serde(skip_serializing_if = "Option::is_none")]
     variables: Option<Report>,
-    /// Why nobody can enter a conference.
+    /// Why nobody can enter or moderate a conference.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<&'static str>,
     /// The listeners that Jitsi needs and that were not found.
@@ -124,6 +124,15 @@ impl Setup {
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
+            let level = status.level.as_ref().map_or(0, |it| it.current);
+            if let Some(fault) = outcome
+                .variables
+                .as_ref()
+                .and_then(|it| it.level_fault(level))
+            {
+                return Err(Failure::Usage(fault));
+            }
+
             if replaces && status.jitsi.is_some() {
                 let warning = format!(
                     "Jitsi is already set up. These settings will replace all existing ones, including accounts and relays that you omitted:\n{}\nReview the settings",

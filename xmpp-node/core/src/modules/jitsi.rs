@@ -17,6 +17,7 @@
 //! | `auto_lobby` | lobbies that open without a moderator, and the tokens that bypass a lobby |
 //! | `names` | display names that a token fixes |
 //! | `breakout`, `listing` | breakout rooms, and the notice of who is in which |
+//! | `promotions` | whom the focus may make a moderator |
 //! | `permissions` | what moderators and owners of tokens may do |
 //! | `metadata` | values that moderators set for all |
 //! | `moderation` | who may switch on microphone and camera |
@@ -36,6 +37,7 @@ mod notice;
 mod overview;
 mod permissions;
 mod polls;
+mod promotions;
 mod proxy;
 mod records;
 mod rooms;
@@ -150,12 +152,13 @@ impl Module for Jitsi {
     fn rename_obstacle(
         router: &Router,
         old: BareJid<'_>,
-        _: BareJid<'_>,
+        new: BareJid<'_>,
     ) -> Option<RenameObstacle> {
         let accounts = &router.state(THIS).site.as_ref()?.accounts;
+        let checks_new = router.level() >= Level::NAMES_IN_SETTINGS;
         accounts
             .iter()
-            .any(|it| it == old.as_str())
+            .any(|it| it == old.as_str() || checks_new && it == new.as_str())
             .then_some(RenameObstacle::Jitsi)
     }
 

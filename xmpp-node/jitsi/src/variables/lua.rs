@@ -67,6 +67,7 @@ fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFe
         "filter_messages" => &mut features.filter_messages,
         "muc_resource_validate" => &mut features.validate_nicks,
         "muc_domain_mapper" => &mut features.tenants,
+        "filter_iq_jibri" | "filter_iq_rayo" => return env.note_filter(name, module),
         "muc_filter_access" if name == "XMPP_INTERNAL_MUC_MODULES" => return,
         _ if BUILT_IN.split(' ').any(|it| it == module) => return,
         _ if REPORTING.split(' ').any(|it| it == module) => {

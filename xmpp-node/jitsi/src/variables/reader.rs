@@ -23,6 +23,21 @@ pub struct Report {
     pub others: Vec<String>,
     /// What is allowed, but probably not meant.
     pub doubts: Vec<String>,
+    /// A module for filtering requests to the focus, and the variable that names it.
+    #[serde(skip)]
+    filter: Option<String>,
+}
+
+impl Report {
+    /// Why a cluster at this level would not enforce the variables, and the fix.
+    #[must_use]
+    pub fn level_fault(&self, level: u16) -> Option<String> {
+        let filter = self.filter.as_ref().filter(|_| level < 7)?;
+        Some(format!(
+            "{filter} requires cluster level 7 (release 0.5.0), but the cluster is at level {level}: upgrade all members, \
+             then wait for the level to rise"
+        ))
+    }
 }
 
 /// Something without effect.
@@ -173,6 +188,11 @@ impl<'a> Reader<'a> {
 
     pub(super) fn skip(&mut self, name: String, reason: &'static str) {
         self.report.without_effect.push(Unused { name, reason });
+    }
+
+    /// Notes a module whose work the server does only from a certain level on.
+    pub(super) fn note_filter(&mut self, name: &str, module: &str) {
+        self.report.filter = Some(format!("{module} in {name}"));
     }
 
     /// Accounts for the variables that nobody has read.

@@ -4,7 +4,7 @@ use super::notice::Rejection;
 use super::rules::{claims, rules};
 use super::site::{Service, is_health_check};
 use super::state::standing;
-use super::{Request, Site, THIS, auto_lobby, breakout, conference, lobby, main_room};
+use super::{Request, Site, THIS, auto_lobby, breakout, conference, lobby, main_room, promotions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
@@ -146,6 +146,7 @@ fn admit_to_conference(
         .and_then(|it| it.token.as_ref())
         .filter(|_| features.token_affiliation);
     let affiliation = match token {
+        Some((_, false)) if promotions::tokens_decide(cx, site) => Affiliation::Member,
         _ if features.all_moderators
             || features.wait_for_host && features.hosts_are_moderators && is_host =>
         {

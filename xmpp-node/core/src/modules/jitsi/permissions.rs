@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use super::state::{change_standing, standing};
-use super::{NS, Site, join, main_room, metadata};
+use super::state::{OwnFeatures, Standing, change_standing, standing};
+use super::{NS, Request, Site, join, main_room, metadata};
 use crate::jid::BareJid;
 use crate::module::OwnPresence;
 use crate::modules::muc::{self, Role};
-use crate::router::{Effects, Router, SessionId, TokenClaims};
-use crate::stanza::RoutedStanza;
+use crate::router::{Added, Effects, Level, Router, SessionId, TokenClaims};
+use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 const DEFAULTS: [&str; 9] = [
@@ -30,7 +30,11 @@ pub(super) fn take_token(
     session: SessionId,
     claims: &TokenClaims,
 ) {
+    let level = cx.level();
     change_standing(cx, session, |it| {
+        if let Some(before) = it.before_grant.get_mut(level) {
+            *before = (claims.features.is_none() && it.is_moderator).then_some(OwnFeatures(None));
+        }
         it.token = Some((claims.subject.clone(), claims.moderator));
         // A moderator keeps what it was given as one, unless the new token says otherwise.
         it.features = claims
@@ -47,7 +51,9 @@ pub(super) fn take_token(
         })
     });
     if is_elsewhere {
-        change_standing(cx, session, |it| it.features = Some(BTreeMap::new()));
+        change_standing(cx, session, |it| {
+            (it.features, it.before_grant) = (Some(BTreeMap::new()), Added::default());
+        });
     }
 }
 
@@ -68,22 +74,24 @@ pub(super) fn announce(
     let actor = muc::find_occupant(cx, presence.room, presence.actor)
         .and_then(|it| standing(cx, it.session?));
     let granted = actor.and_then(|it| it.features.clone());
+    let level = cx.level();
     change_standing(cx, session, |it| {
         (it.is_moderator, it.is_promoted) = (is_moderator, is_moderator && !presence.is_joining);
         let by_token = it.token.is_some() && it.features.is_some();
         if !is_moderator {
             it.features = it.features.take().filter(|_| by_token);
+            if let Some(own) = it.before_grant.get_mut(level).and_then(Option::take) {
+                it.features = own.0;
+            }
             return None;
         }
         if by_token && granted.is_none() {
             return None;
         }
-        let defaults = || {
-            DEFAULTS
-                .into_iter()
-                .map(|name| (name.to_owned(), true))
-                .collect()
-        };
+        if let Some(before @ None) = it.before_grant.get_mut(level) {
+            *before = Some(OwnFeatures(it.features.clone().filter(|_| by_token)));
+        }
+
         let features: BTreeMap<String, bool> = granted
             .or_else(|| it.features.take())
             .unwrap_or_else(defaults);
@@ -112,26 +120,75 @@ pub(super) fn passes(
         || allows(router, session, feature) == Some(true)
 }
 
-/// Whether a session asks the focus for a recording, a stream, a transcription or a phone call that its features do not allow. The focus
-/// itself checks only for a moderator.
-pub(super) fn exceeds(router: &Router, session: SessionId, stanza: &RoutedStanza) -> bool {
-    stanza.children().any(|request| {
-        let has = |name, value| {
-            request
-                .value(name)
-                .is_some_and(|it| it.eq_ignore_ascii_case(value))
+/// Whether somebody asks the focus for a recording, a stream, a transcription or a call without
+/// the right to it. The focus itself checks at most for a moderator.
+pub(super) fn exceeds(router: &Router, request: &Request<'_>, room: BareJid<'_>) -> bool {
+    request.stanza.children().any(|payload| {
+        let Some(feature) = needed_feature(&payload, router.level()) else {
+            return false;
         };
-        let feature = match request.name {
-            "jibri" if has("action", "stop") => return false,
-            "jibri" if has("recording_mode", "file") => "recording",
-            "jibri" if has("recording_mode", "stream") || request.value("streamid").is_some() => {
-                "livestreaming"
-            }
-            "jibri" => "recording",
-            "dial" if has("to", "jitsi_meet_transcribe") => "transcription",
-            "dial" => "outbound-call",
-            _ => return false,
-        };
-        allows(router, session, feature) == Some(false)
+        let stops = payload.name == "jibri" && has(&payload, "action", "stop");
+        if router.level() < Level::FOCUS_REQUEST_FILTER {
+            return !stops && allows(router, request.sender, feature) == Some(false);
+        }
+
+        let occupant = muc::nick_of(router, request.from, room)
+            .and_then(|nick| muc::find_occupant(router, room, nick));
+        let standing = standing(router, request.sender);
+        let grants = |it: &BTreeMap<String, bool>| it.get(feature) == Some(&true);
+        if occupant.is_some_and(|it| it.role == Role::Moderator) {
+            // The defaults do not list video calls by SIP, but only a token can forbid those.
+            let features = standing.and_then(|it| it.features.as_ref());
+            !stops && features.is_some_and(|it| !grants(it) && *it != defaults())
+        } else {
+            // What it has got as the moderator of another room does not count here.
+            !standing.and_then(token_features).is_some_and(grants)
+        }
     })
+}
+
+fn token_features(standing: &Standing) -> Option<&BTreeMap<String, bool>> {
+    standing.token.as_ref()?;
+    let own = standing
+        .before_grant
+        .as_ref()
+        .map_or(&standing.features, |it| &it.0);
+    own.as_ref()
+}
+
+/// The feature that a request to the focus needs, if any.
+fn needed_feature(payload: &Child<'_>, level: Level) -> Option<&'static str> {
+    // The focus ignores the mode of a request with a SIP address.
+    let is_sip = || {
+        level >= Level::FOCUS_REQUEST_FILTER
+            && payload
+                .value("sipaddress")
+                .is_some_and(|it| !it.trim().is_empty())
+    };
+    Some(match payload.name {
+        "jibri" if is_sip() => "sip-outbound-call",
+        "jibri" if has(payload, "recording_mode", "file") => "recording",
+        "jibri"
+            if has(payload, "recording_mode", "stream") || payload.value("streamid").is_some() =>
+        {
+            "livestreaming"
+        }
+        "jibri" => "recording",
+        "dial" if has(payload, "to", "jitsi_meet_transcribe") => "transcription",
+        "dial" => "outbound-call",
+        _ => return None,
+    })
+}
+
+fn has(payload: &Child<'_>, name: &str, value: &str) -> bool {
+    payload
+        .value(name)
+        .is_some_and(|it| it.eq_ignore_ascii_case(value))
+}
+
+fn defaults() -> BTreeMap<String, bool> {
+    DEFAULTS
+        .into_iter()
+        .map(|name| (name.to_owned(), true))
+        .collect()
 }

@@ -10,7 +10,7 @@ use super::site::Service;
 use super::state::{Conference, uuid};
 use super::{
     Request, Site, THIS, breakout, change, conference, files, join, listing, lobby, main_room,
-    metadata, moderation, names, permissions, polls, speakers,
+    metadata, moderation, names, permissions, polls, promotions, speakers,
 };
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
@@ -71,7 +71,7 @@ fn decide(
         {
             Some(Outcome::Error(StanzaCondition::NotAllowed))
         }
-        (Kind::Iq, Some("set"), Some(_)) if permissions::exceeds(cx, request.sender, stanza) => {
+        (Kind::Iq, Some("set"), Some(_)) if permissions::exceeds(cx, request, room) => {
             Some(Outcome::Error(StanzaCondition::Forbidden))
         }
         (Kind::Iq, Some(kind @ ("get" | "set")), None) => {
@@ -159,6 +159,9 @@ fn administer(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) ->
         |item: &crate::tag::Child<'_>| item.value("affiliation").is_some_and(|it| it != "owner");
     if request.site.features.all_moderators && items.iter().any(lowers) {
         return Some(Outcome::Error(StanzaCondition::Forbidden));
+    }
+    if let Some(outcome) = promotions::overrule(cx, request, room, &items) {
+        return Some(outcome);
     }
     (items.len() > muc::CHANGES).then(|| lobby::make_members(cx, request, room, &items))?
 }

@@ -22,7 +22,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, JidMap};
 use crate::module::Stored;
 use crate::router::{
-    ConferenceClaims, Effects, Level, Merged, Party, Priority, Router, SessionId, Shared,
+    Added, ConferenceClaims, Effects, Level, Merged, Party, Priority, Router, SessionId, Shared,
     checksum_numbers,
 };
 
@@ -114,7 +114,13 @@ pub(super) struct Standing {
     pub(super) is_promoted: bool,
     /// The conference among whose attendees it is, and its nick there.
     pub(super) seat: Option<(Jid, String)>,
+    /// Set while `features` are those that it has got as a moderator.
+    pub(super) before_grant: Added<{ Level::FOCUS_REQUEST_FILTER.0 }, Option<OwnFeatures>>,
 }
+
+/// The features in the token of a participant, if it has any.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct OwnFeatures(pub(super) Option<BTreeMap<String, bool>>);
 
 impl Conference {
     fn tally(&self, room: BareJid<'_>) -> Tally {

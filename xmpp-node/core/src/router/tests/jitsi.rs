@@ -6,6 +6,7 @@ mod components;
 mod embedding;
 mod lobby;
 mod rules;
+mod tokens;
 
 use std::ops::{Deref, DerefMut};
 
