@@ -130,7 +130,7 @@ async def test_a_file_is_deleted_in_the_store_and_in_the_bucket(cluster: Cluster
     web, ann, base = Web(cluster), await person(cluster), "https://{}:{}".format(*cluster.nodes[0].websocket)
     with buckets.mock(free_ports + 50) as bucket:
         for place in (None, bucket.settings()):
-            admin(cluster, "set_chat", upload={"url": base, "bucket": place})
+            admin(cluster, "set_chat", archive=True, upload={"url": base, "bucket": place})
             gone, kept = await web.upload(ann, os.urandom(2 * PART)), await web.upload(ann, b"kept")
             deleted = abuse(cluster, "delete-file", gone.replace("https", "aesgcm") + "#0123")
             assert deleted == {"owner": f"ann@{cluster.domain}", "name": "a.bin", "bytes": 2 * PART, "in_bucket": bool(place)}
@@ -139,7 +139,13 @@ async def test_a_file_is_deleted_in_the_store_and_in_the_bucket(cluster: Cluster
             await eventually(cluster.ledger, "the nodes agree")
             for node in cluster.nodes:
                 assert [(await web.ask("HEAD", it, node.websocket)).status for it in (gone, kept)] == [404, 200]
-        abuse(cluster, "delete-file", kept)
+
+        ann.send(f"<message to='ann@{cluster.domain}' type='chat' id='link'><body>{kept}</body></message>")
+        await until_answer(ann)
+        (found,) = admin(cluster, "find_messages", owner="ann", text=kept)["messages"]
+        abuse(cluster, "delete-message", "ann", found["id"])
+        await eventually(lambda: not bucket.paths(), "the file goes with its message")
+        assert_not_found(cluster, "delete-file", kept)
     assert_not_found(cluster, "delete-file", f"{base}/upload/made-up/a.bin")
 
 

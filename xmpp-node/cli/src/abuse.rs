@@ -135,7 +135,9 @@ impl AbuseCommand {
                         ..MessageSearch::default()
                     };
                     let message = shown::messages(&messages(client, search).await?);
-                    confirm(&format!("{message}This permanently erases that message"))?;
+                    confirm(&format!(
+                        "{message}This permanently erases that message, with its corrections and its uploaded files"
+                    ))?;
                 }
                 let text = format!("deleted the message {id} of {owner}");
                 done(client, output, &Request::DeleteMessage { owner, id }, &text).await

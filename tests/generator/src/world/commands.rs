@@ -124,7 +124,7 @@ impl World {
             FoundMessage::of_row(collection, rows.get(choices.below(rows.len()))?)
         };
         if let Some(message) = find() {
-            self.delete(owner, abuse::Object::Message(message.stored));
+            self.delete(owner, abuse::Object::message(&self.router, message));
         }
     }
 

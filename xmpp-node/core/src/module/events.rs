@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Renames;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::store::{Answer, Collection, Lookup, Page, RowId};
+use crate::modules::store::{Answer, Collection, Lookup, Page, Row, RowId};
 use crate::modules::{blocking, erasure, muc};
 use crate::router::{SessionId, TokenClaims};
 use crate::stanza::RoutedStanza;
@@ -44,6 +44,8 @@ pub(crate) enum Event<'a> {
     /// An account may have another holder now, so all that its former credentials have opened must
     /// end. Its sessions end after this event.
     HandedOver(BareJid<'a>),
+    /// All sessions of a user were ended, because their access was withdrawn.
+    Revoked(BareJid<'a>),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
     /// The route of a pair has given up, which repeats while stanzas are sent there. Without `local`, users or a bridge are about to
@@ -62,6 +64,8 @@ pub(crate) enum Event<'a> {
     Authorized(SessionId, &'a TokenClaims),
     /// Something has happened in a room.
     Room(BareJid<'a>, muc::RoomEvent<'a>),
+    /// A moderator has removed the message in this row from the archive of a room.
+    Moderated(BareJid<'a>, &'a Row),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
     /// A node has read the rows for the lookup with this number, and proposed only their [outline](super::Module::outline).

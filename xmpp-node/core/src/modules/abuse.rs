@@ -9,8 +9,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::accounts::{self, DisabledBy};
-use super::archive::{self, StoredMessage};
+use super::archive::{self, FoundMessage, StoredMessage};
 use super::offline::{self, Backlog};
+use super::retraction::{self, Remains};
 use super::store::{PAGE_BYTES, Row};
 use super::upload::{self, FileId, Head};
 use super::{incarnation, push};
@@ -52,9 +53,21 @@ pub enum Object {
     OfflineMessages(Option<Jid>),
     /// Offline messages in the store, which the other objects do not reach: the heads of their rows, as read with this cursor.
     StoredOfflineMessages(u64, Vec<Row>),
+    /// A message with its corrections, queued copies and files. It needs [`Level::COMPLETE_REMOVAL`].
+    WholeMessage(StoredMessage, Box<Remains>),
 }
 
 impl Object {
+    /// As much of a message as the cluster can delete at its level.
+    #[must_use]
+    pub fn message(router: &Router, found: FoundMessage) -> Self {
+        let remains = Remains::of_deleted(router, &found);
+        match remains.filter(|_| router.level() >= Level::COMPLETE_REMOVAL) {
+            Some(remains) => Self::WholeMessage(found.stored, Box::new(remains)),
+            None => Self::Message(found.stored),
+        }
+    }
+
     /// The offline messages of this object among rows that were read with this cursor, or as many as fit into one command.
     #[must_use]
     pub fn among(&self, cursor: u64, rows: &[Row]) -> Option<Self> {
@@ -72,7 +85,7 @@ impl Object {
 
     fn includes(&self, offline_message: &RoutedStanza) -> bool {
         match self {
-            Self::Message(message) => message.is(offline_message),
+            Self::Message(message) | Self::WholeMessage(message, _) => message.is(offline_message),
             Self::OfflineMessages(sender) => sender
                 .as_ref()
                 .is_none_or(|it| is_from(offline_message, it)),
@@ -84,7 +97,7 @@ impl Object {
 /// The number of all deletions so far.
 #[must_use]
 pub fn deletions(router: &Router) -> u64 {
-    router.state(THIS).0
+    router.state(THIS).0 + retraction::deleted_files(router)
 }
 
 /// Whether the client of this session has only proved a password that was replaced since.
@@ -163,7 +176,9 @@ impl Module for Abuse {
                 // Only a file can belong to a bridge.
                 let entity = owner.entity().ok_or(ConfigureError::Unknown);
                 let existed = match &object {
-                    Object::Message(message) => archive::delete(cx, entity?, message),
+                    Object::Message(message) | Object::WholeMessage(message, _) => {
+                        archive::delete(cx, entity?, message)
+                    }
                     Object::File(file, head) => upload::delete(cx, owner.bare_str(), *file, head),
                     Object::OfflineMessages(_) => {
                         cx.bounce_stored(entity?, |it| object.includes(it))
@@ -176,6 +191,14 @@ impl Module for Abuse {
                 };
                 if !existed {
                     return Err(ConfigureError::Unknown);
+                }
+
+                match &object {
+                    Object::WholeMessage(_, remains) => remains.remove(cx, entity?),
+                    Object::File(file, _) => retraction::forget_file(cx, *file),
+                    Object::Message(_)
+                    | Object::OfflineMessages(_)
+                    | Object::StoredOfflineMessages(..) => {}
                 }
                 cx.change_state(THIS, |it| it.0 += 1);
                 incarnation::request_scrubbing(cx);

@@ -352,6 +352,11 @@ impl Module for Archive {
     }
 }
 
+/// Whether a stanza is the request of a moderator to remove a message.
+pub(super) fn is_moderation(stanza: &RoutedStanza) -> bool {
+    stanza.kind == Kind::Iq && moderation::Retraction::read(stanza).is_some()
+}
+
 /// Answers a request to the archive of a room.
 fn serve_room(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
     let stanza = envelope.stanza;

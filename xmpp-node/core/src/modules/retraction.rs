@@ -1,34 +1,49 @@
 //! Authors retract their messages (XEP-0424). The retraction is delivered and archived like any message. The original and its
-//! corrections (XEP-0308) leave the history of the room and the offline queue, and tombstones take their places in archives.
+//! corrections (XEP-0308) leave the history of the room and the queues, tombstones take their places in
+//! archives, and their files are deleted. The same follows if a moderator or an administrator
+//! removes a message.
 //!
 //! `apply` cannot read the store, so it records a *pending* retraction for each collection. The leader runs a [`Search`] for it, and proposes
 //! the tombstones. So a retraction survives the end of its sender's session, an outage of the store and a leader change.
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `matching` | reads a retraction, and decides which messages it removes |
-//! | `search` | the queries for these messages, and their tombstones |
+//! | `matching` | reads a retraction, and decides whose messages it can remove |
+//! | `versions` | decides which of them it removes |
+//! | `steps` | begins and ends a pending retraction |
+//! | `copies` | removes them from memory |
+//! | `search`, `rows` | the queries for the stored ones, and their tombstones |
+//! | `files` | deletes their files |
+//! | `remains` | begins all this after a moderator or an administrator has removed a message |
 //!
 //! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it can have [`GUARANTEED`].
 //! Another server has a quarter of that share, within the first half of all, and its guarantee ends at [`MAX_PENDING`].
 
+mod copies;
+mod files;
 mod matching;
+mod remains;
+mod rows;
 mod search;
-
-use std::collections::BTreeSet;
+mod steps;
+mod versions;
 
 use serde::{Deserialize, Serialize};
 
-use self::matching::{Author, Matches, Retraction, id_in, target};
+pub(super) use self::files::{deleted_files, forget_file};
+use self::matching::{Author, Retraction, id_in, target};
+pub use self::remains::Remains;
 pub use self::search::Search;
-use super::store::{self, Change, Collection, Row, RowId};
-use super::{archive, muc, offline};
+use self::steps::{finish, remove_in_room, remove_personal, withdraw, withdraw_stored};
+use super::store::{Collection, Row, RowId};
+use super::upload::{FileId, Head};
+use super::{archive, incarnation};
 use crate::jid::{BareJid, Jid};
-use crate::module::{Entity, Envelope, Fact, Message, Module, Outcome, Stored};
+use crate::module::{Entity, Envelope, Event, Fact, Message, Module, Outcome, Stored};
 use crate::ns;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router, Shared,
-    checksum,
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router,
+    Shared, checksum,
 };
 use crate::stanza::RoutedStanza;
 use crate::tag::{checked, parsed};
@@ -50,6 +65,13 @@ pub enum Command {
     /// Ends a pending retraction of offline messages, and erases the rows with these heads. They were read at this version of the
     /// backlog. If it has changed since, the retraction stays pending.
     Withdraw(u64, u64, Vec<Row>),
+    /// As [`Self::Finish`], for messages that link to these files. This command and the following
+    /// ones need [`Level::COMPLETE_REMOVAL`].
+    FinishWithFiles(u64, Vec<Row>, Vec<FileId>),
+    /// As [`Self::Withdraw`], for messages that link to these files.
+    WithdrawWithFiles(u64, u64, Vec<Row>, Vec<FileId>),
+    /// Ends the pending retraction of a file of this user, and deletes the file.
+    DeleteFile(u64, Jid, Head),
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,9 +79,11 @@ pub(crate) struct State {
     pending: Shared<ChecksummedMap<u64, Pending>>,
     /// The last number that a retraction has got.
     last: u64,
+    deleted_files: Added<{ Level::COMPLETE_REMOVAL.0 }, u64>,
 }
 
-/// A retraction that must still be applied to one archive, or to the stored offline messages of a user.
+/// A retraction that must still be applied to one archive, to the stored offline messages of a
+/// user, or to one file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Pending {
     retraction: Retraction,
@@ -73,6 +97,41 @@ struct Pending {
     time: u64,
     /// The hash of the party that has sent it.
     sender: u64,
+    /// If it is set, the collection, the peer and the time have no meaning.
+    file: Added<{ Level::COMPLETE_REMOVAL.0 }, Option<FileId>>,
+}
+
+impl Pending {
+    fn new(
+        cx: &Effects<'_>,
+        owner: BareJid<'_>,
+        retraction: &Retraction,
+        collection: Collection,
+    ) -> Self {
+        Self {
+            retraction: retraction.clone(),
+            owner: owner.to_jid(),
+            collection,
+            peer: String::new(),
+            time: 0,
+            sender: checksum(cx.payer().name()),
+            file: Added::default(),
+        }
+    }
+
+    /// What an administrator deletes also leaves the logs and snapshots at once.
+    fn scrub(&self, cx: &mut Effects<'_>) {
+        if self.retraction.removed.iter().any(|it| it.by_administrator) {
+            incarnation::request_scrubbing(cx);
+        }
+    }
+}
+
+/// Whether versions or files of the message with this id still wait for their removal.
+#[must_use]
+pub fn is_pending(router: &Router, id: &str) -> bool {
+    let mut all = router.state(THIS).pending.values();
+    all.any(|it| it.retraction.target == id)
 }
 
 impl ChecksumInput for Pending {
@@ -87,7 +146,7 @@ impl Stored for State {
     }
 
     fn checksum(&self) -> u64 {
-        self.pending.checksum() ^ self.last
+        self.pending.checksum() ^ self.last ^ self.deleted_files.rotate_left(32)
     }
 }
 
@@ -101,12 +160,15 @@ impl Module for Retractions {
     type Command = Command;
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-        let target = target(envelope.stanza)?;
-        if !has_space(cx) {
+        let target = target(envelope.stanza);
+        let moderates = envelope.to_service
+            && cx.level() >= Level::COMPLETE_REMOVAL
+            && archive::is_moderation(envelope.stanza);
+        if (target.is_some() || moderates) && !has_space(cx) {
             let text = "Too many retractions are still in progress. Try again later";
             return Some(Outcome::Error(cx.exceeds(text)));
         }
-        retract_sent(cx, envelope, target);
+        retract_sent(cx, envelope, target?);
         None
     }
 
@@ -116,29 +178,28 @@ impl Module for Retractions {
         }
     }
 
-    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-        let (number, tombstones) = match command {
-            Command::Finish(number, tombstones) => (number, tombstones),
-            Command::Withdraw(number, version, heads) => {
-                return withdraw_stored(cx, number, version, &heads);
-            }
-        };
-        let pending = cx.change_state(THIS, |it| it.pending.to_mut().remove(&number));
-        let pending = pending.ok_or(ConfigureError::Changed)?;
-        let (collection, owner) = (pending.collection, pending.owner.entity());
-        // The archive may have been erased meanwhile.
-        let exists = |it: &BareJid<'_>| archive::transfer::collection(cx, *it) == Some(collection);
-        let Some(owner) = owner.filter(exists) else {
-            return Ok(());
-        };
-        for row in tombstones {
-            if muc::find_room(cx, owner).is_some() {
-                muc::remove_from_history(cx, owner, &archive::id_of(&row));
-            }
-            store::append(cx, Change::erase(collection, row.id));
-            store::append(cx, Change::Put(collection, row));
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Moderated(room, row) = event
+            && let Some(remains) = Remains::of_moderated(cx, row)
+        {
+            remains.remove(cx, room);
         }
-        Ok(())
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Finish(number, rows) => finish(cx, number, rows, Vec::new()),
+            Command::FinishWithFiles(number, rows, files) => finish(cx, number, rows, files),
+            Command::Withdraw(number, version, heads) => {
+                withdraw_stored(cx, number, version, &heads, Vec::new())
+            }
+            Command::WithdrawWithFiles(number, version, heads, files) => {
+                withdraw_stored(cx, number, version, &heads, files)
+            }
+            Command::DeleteFile(number, uploader, head) => {
+                files::delete(cx, number, &uploader, &head)
+            }
+        }
     }
 
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
@@ -153,7 +214,11 @@ impl Module for Retractions {
     }
 
     fn fallback(command: Command) -> Option<Command> {
-        let (Command::Finish(number, _) | Command::Withdraw(number, ..)) = command;
+        let (Command::Finish(number, _)
+        | Command::Withdraw(number, ..)
+        | Command::FinishWithFiles(number, ..)
+        | Command::WithdrawWithFiles(number, ..)
+        | Command::DeleteFile(number, ..)) = command;
         Some(Command::Finish(number, Vec::new()))
     }
 
@@ -180,7 +245,7 @@ fn has_space(cx: &Effects<'_>) -> bool {
     own < GUARANTEED || own < MAX_OF_SENDER && pending.len() < MAX_PENDING
 }
 
-/// Applies a retraction to the archive of the client that sends it.
+/// Applies a retraction to the archive and the carbons of the user who sends it.
 fn retract_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>, target: String) -> Option<()> {
     let message = envelope.stanza;
     let (from, to) = message.parties()?;
@@ -188,7 +253,7 @@ fn retract_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>, target: String) -
     let is_own = envelope.origin.is_client() && cx.jid_of(envelope.sender)? == from;
     if is_own && is_personal(message) && to.bare_str() != from.bare_str() {
         let retraction = Retraction::new(message, target, Author::User(from.bare()));
-        add(cx, from.entity()?, to.bare_str(), retraction, 0);
+        remove_personal(cx, from.entity()?, to.bare_str(), &retraction);
     }
     Some(())
 }
@@ -199,117 +264,22 @@ fn retract_received(cx: &mut Effects<'_>, message: Message<'_>, target: String) 
     let from = Jid::from_normalized(&stanza.from()?).ok()?;
     let retraction = Retraction::new(stanza, target, Author::of(cx, &from, stanza)?);
     if author.is_some() {
-        remove_from_history(cx, to, &retraction);
         // The times of a busy room run ahead of the clock.
         let id = id_in(&parsed(checked(&stanza.bytes))?, "stanza-id", ns::STANZA_ID);
         let time = id
             .and_then(|it| it.parse().ok())
             .map_or(0, |it: RowId| it.time);
-        add(cx, to, from.as_str(), retraction, time);
+        remove_in_room(cx, to, from.as_str(), &retraction, time);
     } else if is_personal(stanza) {
-        withdraw(cx, to, &retraction, stanza);
-        add(cx, to, from.bare_str(), retraction, 0);
+        let stored = cx
+            .account(to)
+            .map_or(0, |it| it.offline_backlog().of_sender(stanza).stanzas);
+        withdraw(cx, to, &retraction, stored > 0);
+        remove_personal(cx, to, from.bare_str(), &retraction);
     }
     Some(())
-}
-
-/// Removes the retracted messages from the offline queue of a user. If the original may be in the store, records a pending retraction.
-fn withdraw(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    retraction: &Retraction,
-    stanza: &RoutedStanza,
-) -> Option<()> {
-    let account = cx.account(user)?;
-    let queue: Vec<_> = account.offline.items().collect();
-    let mut matches = Matches::new();
-    for (at, item) in queue.into_iter().enumerate().rev() {
-        if let Some(message) = parsed(checked(&item.stanza.bytes)) {
-            matches.offer(retraction, &message, || at);
-        }
-    }
-    let backlog = account.offline_backlog();
-    let may_be_stored = !matches.has_original() && backlog.of_sender(stanza).stanzas > 0;
-    let query = backlog.query().filter(|_| may_be_stored);
-    let found: BTreeSet<usize> = matches.finish(retraction).collect();
-    if !found.is_empty() {
-        for item in cx.take_offline(user, |at| found.contains(&at)) {
-            cx.expire(&item, None);
-        }
-    }
-    let pending = Pending {
-        collection: query?.collection,
-        retraction: retraction.clone(),
-        owner: user.to_jid(),
-        peer: String::new(),
-        time: store::journal(cx).last(),
-        sender: checksum(cx.payer().name()),
-    };
-    insert(cx, pending);
-    Some(())
-}
-
-fn withdraw_stored(
-    cx: &mut Effects<'_>,
-    number: u64,
-    version: u64,
-    heads: &[Row],
-) -> Result<(), ConfigureError> {
-    let pending = cx.state(THIS).pending.get(&number).cloned();
-    let pending = pending.ok_or(ConfigureError::Changed)?;
-    // The messages may have been delivered meanwhile, or the user removed.
-    let waits = |user: &BareJid<'_>| {
-        let query = cx
-            .account(*user)
-            .and_then(|it| it.offline_backlog().query());
-        !heads.is_empty() && query.is_some_and(|it| it.collection == pending.collection)
-    };
-    if let Some(user) = pending.owner.entity().filter(waits) {
-        offline::delete(cx, user, version, heads, None)?;
-    }
-    cx.change_state(THIS, |it| it.pending.to_mut().remove(&number));
-    Ok(())
 }
 
 fn is_personal(message: &RoutedStanza) -> bool {
     message.stanza_type().as_deref() != Some("groupchat")
-}
-
-/// Removes the retracted messages from the history in memory, which a room also has without an archive.
-fn remove_from_history(cx: &mut Effects<'_>, room: BareJid<'_>, retraction: &Retraction) {
-    let history = muc::find_room(cx, room).into_iter();
-    let history: Vec<_> = history.flat_map(|it| it.history.iter()).collect();
-    let mut matches = Matches::new();
-    for entry in history.into_iter().rev() {
-        if let Some(message) = parsed(checked(&entry.stanza.bytes)) {
-            let id = || id_in(&message, "stanza-id", ns::STANZA_ID);
-            matches.offer(retraction, &message, id);
-        }
-    }
-    for id in matches.finish(retraction).flatten() {
-        muc::remove_from_history(cx, room, &id);
-    }
-}
-
-/// Records a pending retraction, if the owner has an archive.
-fn add(cx: &mut Effects<'_>, owner: BareJid<'_>, peer: &str, retraction: Retraction, time: u64) {
-    let Some(collection) = archive::transfer::collection(cx, owner) else {
-        return;
-    };
-    let pending = Pending {
-        retraction,
-        owner: owner.to_jid(),
-        collection,
-        peer: peer.to_owned(),
-        time: time.max(store::row_id(cx, collection).time),
-        sender: checksum(cx.payer().name()),
-    };
-    insert(cx, pending);
-}
-
-fn insert(cx: &mut Effects<'_>, pending: Pending) {
-    cx.change_state(THIS, |it| {
-        it.last += 1;
-        it.pending.to_mut().insert(it.last, pending);
-    });
 }

@@ -8,6 +8,7 @@
 
 mod deletion;
 mod file;
+mod links;
 mod service;
 mod slots;
 pub(crate) mod uploaders;
@@ -17,8 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::deletion::delete;
 pub use self::deletion::{bridge_of, is_owner};
+pub(super) use self::deletion::{delete, withdraw};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
 use self::uploaders::{Bridges, DAY_BYTES, Usage};
@@ -137,11 +138,17 @@ pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
     }
 }
 
-/// Whether a file is beyond a pending retention at the time `now`, and so out of service.
+/// Whether a file is out of service at the time `now`: it is beyond a pending retention, or the
+/// erasure of its uploader is pending.
 #[must_use]
 pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
-    erasure::pending_retention(router, Content::Files)
-        .is_some_and(|days| usage::day_of(file.time) < usage::day_of(now).saturating_sub(days))
+    let is_uploader = |target: &Target| matches!(target, Target::User(user) if user.entity().is_some_and(|it| is_owner(router, it, file)));
+
+    erasure::schedule(router)
+        .iter()
+        .any(|(it, _)| is_uploader(it))
+        || erasure::pending_retention(router, Content::Files)
+            .is_some_and(|days| usage::day_of(file.time) < usage::day_of(now).saturating_sub(days))
 }
 
 /// Whether the journal has space for a part now.
@@ -251,6 +258,9 @@ impl Module for Upload {
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
+            Event::Revoked(user) if cx.level() >= Level::REVOKED_SLOTS => {
+                slots::revoke(cx, user.as_str());
+            }
             Event::Tick => {
                 slots::expire(cx);
                 usage::expire(cx);

@@ -11,7 +11,7 @@ use super::transfer::{collection, id_of};
 use crate::jid::BareJid;
 use crate::module::MessageId;
 use crate::modules::muc;
-use crate::modules::store::{self, Change, Collection, Data, Query, Row, RowId};
+use crate::modules::store::{Collection, Data, Query, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -47,6 +47,7 @@ pub struct FoundMessage {
     pub time: u64,
     /// Its body, or else its subject.
     pub text: String,
+    pub(in crate::modules) stanza: Data,
 }
 
 impl FoundMessage {
@@ -102,6 +103,7 @@ impl FoundMessage {
                 row: collection.map(|it| (it, row.id, row.peer.clone())),
             },
             time: row.id.time,
+            stanza: row.data.clone(),
             text: message
                 .text_of("body")
                 .or_else(|| message.text_of("subject"))
@@ -139,13 +141,11 @@ pub(in crate::modules) fn delete(
         )
     };
     if let Some(&(collection, row, ref peer)) = row {
-        store::append(cx, Change::erase(collection, row));
-        let foreign = (*id != row.to_string()).then(|| stanza_id(id, owner));
         MessageId {
             collection,
             id: row,
         }
-        .keep(cx, peer, &tombstone, &foreign.unwrap_or_default());
+        .replace(cx, (owner, id), peer, &tombstone);
     }
     true
 }

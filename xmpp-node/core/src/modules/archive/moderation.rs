@@ -6,9 +6,9 @@
 use super::{of_room, query};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{MessageId, Outcome};
+use crate::module::{Event, MessageId, Outcome};
 use crate::modules::muc::{self, Role};
-use crate::modules::store::{self, Answer, Change, Collection, Lookup, Query, Row, RowId};
+use crate::modules::store::{self, Answer, Collection, Lookup, Query, Row, RowId};
 use crate::ns::{FASTEN, MODERATE, RETRACT};
 use crate::router::{Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -109,14 +109,14 @@ impl<'a> Retraction<'a> {
         let (tombstone, announcement) = notice.stanzas(author, cx.now());
         let entry = MessageId::of_room(cx, room, &announcement)?
             .ok_or(StanzaCondition::ServiceUnavailable)?;
-        store::append(cx, Change::erase(collection, row.id));
-        let foreign = (*id != row.id.to_string()).then(|| stanza_id(id, room));
         MessageId {
             collection,
             id: row.id,
         }
-        .keep(cx, author, &tombstone, &foreign.unwrap_or_default());
+        .replace(cx, (room, id), author, &tombstone);
         muc::remove_from_history(cx, room, &self.id);
+        cx.emit(Event::Moderated(room, row));
+
         entry.keep(cx, room.as_str(), &announcement, &Xml::default());
         muc::send_to_each(
             cx,

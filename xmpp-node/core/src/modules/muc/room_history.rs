@@ -147,6 +147,25 @@ pub(super) fn hold(
     })
 }
 
+/// Drops the chosen messages that are kept for the newcomers of a room.
+pub(super) fn drop_held(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    is_chosen: impl Fn(&Data) -> bool,
+) {
+    let keys: Vec<_> = newcomers(cx, room)
+        .map(|it| key(room, &it.address))
+        .collect();
+    for key in keys {
+        change(cx, |all| {
+            if let Some(newcomer) = all.newcomers.to_mut().get_mut(&key) {
+                let dropped = newcomer.held.extract_if(.., |it| is_chosen(&it.2));
+                all.held_bytes -= dropped.map(|it| it.2.0.len()).sum::<usize>();
+            }
+        });
+    }
+}
+
 fn change<T>(cx: &mut Effects<'_>, change: impl FnOnce(&mut Histories) -> T) -> T {
     cx.change_state(THIS, |rooms| change(&mut rooms.histories))
 }

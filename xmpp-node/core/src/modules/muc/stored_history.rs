@@ -14,9 +14,9 @@ use crate::jid::{BareJid, Jid};
 use crate::modules::offload;
 use crate::modules::store::{self, Answer, Collection, Data, Failure, Lookup, Query, Row, RowId};
 use crate::ns;
-use crate::router::{Effects, Position, Router, SessionId};
+use crate::router::{Effects, Level, Position, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
-use crate::tag::{checked, first_tag};
+use crate::tag::{checked, first_tag, parsed};
 
 /// Milliseconds without a message after which a room is idle.
 pub(in crate::modules) const IDLE: u64 = 900_000;
@@ -194,12 +194,21 @@ fn welcome(
     fits
 }
 
-/// Removes the message with this `stanza-id` from the index of a room.
+/// Removes the message with this `stanza-id` from the index of a room, and from the held messages.
 pub(super) fn remove(cx: &mut Effects<'_>, room: BareJid<'_>, id: &str) {
     let (own, foreign) = (id.parse().ok(), RowId::foreign(id));
     room_history::retain(cx, room.as_str(), |it| {
         Some(*it) != own && !foreign.names(*it)
     });
+
+    if cx.level() >= Level::COMPLETE_REMOVAL {
+        room_history::drop_held(cx, room, |text| {
+            let first = parsed(checked(&text.0)).and_then(|it| it.children().next());
+            first.is_some_and(|it| {
+                it.is("stanza-id", ns::STANZA_ID) && it.value("id").as_deref() == Some(id)
+            })
+        });
+    }
 }
 
 pub(super) fn forget(cx: &mut Effects<'_>, room: BareJid<'_>) {

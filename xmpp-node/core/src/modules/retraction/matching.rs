@@ -1,20 +1,21 @@
-//! Reads a retraction, and decides which messages it removes. Has no side effects.
+//! Reads a retraction, and decides whose messages it can remove. Has no side effects.
 //!
 //! Version 0.4 of XEP-0424 names the `id` of the original, or in a room its `stanza-id`. Version 0.3 names its `origin-id`.
 
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
+use super::versions::Version;
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::Router;
+use crate::router::{Added, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked, parsed};
 
 /// Longer ids are ignored.
 pub(super) const ID_BYTES: usize = 256;
 
-/// What an author asks for.
+/// The request to remove a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Retraction {
     /// An id of the original message.
@@ -22,6 +23,17 @@ pub(super) struct Retraction {
     /// The `id` of the retraction itself.
     pub(super) id: Option<String>,
     pub(super) author: Author,
+    /// Set if a moderator or an administrator has removed the message. `target` is its `stanza-id`.
+    pub(super) removed: Added<{ Level::COMPLETE_REMOVAL.0 }, Option<Removed>>,
+}
+
+/// A message that is gone already, while its other versions are not.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Removed {
+    pub(super) version: Version,
+    /// When it was accepted, in milliseconds since 1970.
+    pub(super) time: u64,
+    pub(super) by_administrator: bool,
 }
 
 /// Whose messages a retraction can remove.
@@ -35,14 +47,6 @@ pub(super) enum Author {
     Nick(Jid),
 }
 
-/// Finds the original and its corrections among messages, and keeps a value for each.
-pub(super) struct Matches<T> {
-    /// With the ids by which corrections refer to it.
-    original: Option<(Vec<String>, T)>,
-    /// All corrections of the author, each with the id of the message that it replaces.
-    corrections: Vec<(String, T)>,
-}
-
 impl Retraction {
     pub(super) fn new(message: &RoutedStanza, target: String, author: Author) -> Self {
         let id = message.id().filter(|it| it.len() <= ID_BYTES);
@@ -50,7 +54,24 @@ impl Retraction {
             target,
             id: id.map(String::from),
             author,
+            removed: Added::default(),
         }
+    }
+
+    /// Whether a message is this retraction.
+    pub(super) fn is(&self, message: &Child<'_>) -> bool {
+        self.has_same_target(message) && id_of(message) == self.id
+    }
+
+    /// Whether a message is another retraction of the same message.
+    pub(super) fn repeats(&self, message: &Child<'_>) -> bool {
+        self.has_same_target(message) && id_of(message) != self.id
+    }
+
+    fn has_same_target(&self, message: &Child<'_>) -> bool {
+        let request = message.children().find(is_retraction);
+        request.and_then(|it| id_of(&it)).as_ref() == Some(&self.target)
+            && self.author.has_written(message)
     }
 }
 
@@ -66,7 +87,13 @@ impl Author {
         }
     }
 
-    fn has_written(&self, message: &Child<'_>) -> bool {
+    /// The bare JID from which its messages come.
+    pub(super) fn address(&self) -> Jid {
+        let (Self::User(jid) | Self::Occupant(jid, _) | Self::Nick(jid)) = self;
+        jid.bare()
+    }
+
+    pub(super) fn has_written(&self, message: &Child<'_>) -> bool {
         let from = message.value("from").unwrap_or_default();
         let is_at = |bare: &Jid| from.split('/').next() == Some(bare.as_str());
         match self {
@@ -76,50 +103,6 @@ impl Author {
             }
             Self::Nick(jid) => from == jid.as_str(),
         }
-    }
-}
-
-impl<T> Matches<T> {
-    pub(super) const fn new() -> Self {
-        Self {
-            original: None,
-            corrections: Vec::new(),
-        }
-    }
-
-    pub(super) const fn has_original(&self) -> bool {
-        self.original.is_some()
-    }
-
-    /// Looks at a message. The first one that the retraction names is the original, so the newest must come first.
-    pub(super) fn offer(
-        &mut self,
-        retraction: &Retraction,
-        message: &Child<'_>,
-        value: impl FnOnce() -> T,
-    ) {
-        if !retraction.author.has_written(message) || !is_retractable(message) {
-            return;
-        }
-        let own = message.value("id").map(String::from);
-        let origin = id_in(message, "origin-id", ns::STANZA_ID);
-        let ids: Vec<String> = own.into_iter().chain(origin).collect();
-        let is_named = ids.contains(&retraction.target)
-            || id_in(message, "stanza-id", ns::STANZA_ID).as_ref() == Some(&retraction.target);
-        if is_named && !self.has_original() {
-            self.original = Some((ids, value()));
-        } else if let Some(replaced) = id_in(message, "replace", "urn:xmpp:message-correct:0") {
-            self.corrections.push((replaced, value()));
-        }
-    }
-
-    /// The values of the original and then of its corrections.
-    pub(super) fn finish(self, retraction: &Retraction) -> impl Iterator<Item = T> {
-        let (ids, original) = self.original.unzip();
-        let ids = ids.unwrap_or_else(|| vec![retraction.target.clone()]);
-        let corrections = self.corrections.into_iter();
-        let corrections = corrections.filter(move |(replaced, _)| ids.contains(replaced));
-        original.into_iter().chain(corrections.map(|it| it.1))
     }
 }
 
@@ -138,7 +121,7 @@ pub(super) fn id_in(message: &Child<'_>, name: &str, namespace: &str) -> Option<
     id_of(&message.children().find(|it| it.is(name, namespace))?)
 }
 
-fn id_of(element: &Child<'_>) -> Option<String> {
+pub(super) fn id_of(element: &Child<'_>) -> Option<String> {
     let id = element.value("id");
     id.filter(|it| (1..=ID_BYTES).contains(&it.len()))
         .map(String::from)
@@ -151,7 +134,7 @@ fn is_retraction(child: &Child<'_>) -> bool {
 }
 
 /// Clients that were offline need the retractions and tombstones. Changing a subject needs a right that the author may have lost.
-fn is_retractable(message: &Child<'_>) -> bool {
+pub(super) fn is_retractable(message: &Child<'_>) -> bool {
     let is_notice = |it: Child<'_>| is_retraction(&it) || it.is("retracted", ns::RETRACT[1]);
     let is_subject = message.child("subject").is_some() && message.child("body").is_none();
     !is_subject && !message.children().any(is_notice)

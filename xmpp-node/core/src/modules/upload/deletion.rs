@@ -1,4 +1,4 @@
-//! An administrator deletes one file.
+//! Deletes one file, for an administrator or with its message.
 
 use super::usage::{self, day_of};
 use super::{Deletion, FileId, Head, THIS, uploaders, uploads};
@@ -34,6 +34,22 @@ pub(in crate::modules) fn delete(
     if !has_file(cx, owner, file) {
         return false;
     }
+    erase(cx, file, head);
+    usage::give_back(cx, owner, file, head);
+    true
+}
+
+/// Like [`delete`], for the file of a removed message. A new file in the bucket still counts for
+/// the quotas, because its uploader could use the signed URL again.
+pub(in crate::modules) fn withdraw(cx: &mut Effects<'_>, owner: &str, file: FileId, head: &Head) {
+    if !head.in_bucket || !file.is_new_at(cx.now()) {
+        delete(cx, owner, file, head);
+    } else if has_file(cx, owner, file) {
+        erase(cx, file, head);
+    }
+}
+
+fn erase(cx: &mut Effects<'_>, file: FileId, head: &Head) {
     // The head has the attempt 0.
     store::append(cx, file.erase_parts(0));
     if head.in_bucket {
@@ -41,6 +57,4 @@ pub(in crate::modules) fn delete(
     } else {
         store::append(cx, file.erase_parts(head.attempt));
     }
-    usage::give_back(cx, owner, file, head);
-    true
 }

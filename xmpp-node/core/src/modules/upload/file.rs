@@ -33,7 +33,7 @@ const LOW_48_BITS: u64 = (1 << 48) - 1;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FileId {
     pub(super) collection: u64,
-    pub(super) time: u64,
+    pub(in crate::modules) time: u64,
     pub(super) secret: u128,
 }
 
@@ -236,11 +236,19 @@ impl Keys {
 
     /// The URL for the GET. Collection and time are masked, or they would show which files are of one user.
     pub(super) fn url(self, base: &str, file: FileId, head: &Head) -> String {
+        format!(
+            "{base}/upload/{}/{}",
+            self.segment(file),
+            head.encoded_name()
+        )
+    }
+
+    /// The part of the URL that [`Self::file`] reads.
+    pub(in crate::modules) fn segment(self, file: FileId) -> String {
         let both = u128::from(file.collection) << 64 | u128::from(file.time);
         let masked = both ^ self.derive(Purpose::Mask, file.secret);
         let bytes = [file.secret.to_le_bytes(), masked.to_le_bytes()];
-        let segment = BASE64_URL_SAFE_NO_PAD.encode(bytes.as_flattened());
-        format!("{base}/upload/{segment}/{}", head.encoded_name())
+        BASE64_URL_SAFE_NO_PAD.encode(bytes.as_flattened())
     }
 
     pub(super) fn put_query(self, file: FileId) -> String {

@@ -20,7 +20,7 @@ pub const ATTEMPTS: u8 = 15;
 /// The most slots of one user or bridge. Clients ask for those of a whole album at once.
 pub(super) const USER_SLOTS: usize = 128;
 /// The longest life of a slot, in milliseconds. It must end before its day expires.
-const MAX_DURATION: u64 = 6 * 3_600_000;
+pub(super) const MAX_DURATION: u64 = 6 * 3_600_000;
 /// How long a request waits for its signature, in milliseconds.
 const SIGNING: u64 = 20_000;
 /// The time between two searches for expired slots, in milliseconds.
@@ -207,7 +207,29 @@ pub(super) fn rename_owner(cx: &mut Effects<'_>, owner: &str) {
     });
 }
 
-/// Ends the slots whose time is over, erases their parts, and gives their bytes back to the quotas.
+/// Ends a slot, erases its parts, and gives its bytes back to the quotas.
+fn abandon(cx: &mut Effects<'_>, file: FileId) -> Option<Slot> {
+    let slot = cx.change_state(THIS, |it| it.end_slot(file))?;
+    if slot.parts > 0 {
+        store::append(cx, file.erase_parts(slot.head.attempt));
+    }
+    usage::give_back(cx, &slot.owner, file, &slot.head);
+    Some(slot)
+}
+
+/// Ends all slots of a user, also those whose upload has begun.
+pub(super) fn revoke(cx: &mut Effects<'_>, owner: &str) {
+    let Some(collection) = usage::of(cx, owner).and_then(|it| it.collection) else {
+        return;
+    };
+
+    let slots = uploads(cx).slots.range(FileId::all_of(collection.number));
+    for file in slots.map(|(file, _)| *file).collect::<Vec<_>>() {
+        abandon(cx, file);
+    }
+}
+
+/// Ends the slots whose time is over.
 pub(super) fn expire(cx: &mut Effects<'_>) {
     let (state, now) = (uploads(cx), cx.now());
     if state.slots.is_empty() || now < state.slots_due {
@@ -215,13 +237,9 @@ pub(super) fn expire(cx: &mut Effects<'_>) {
     }
     let over = state.slots.iter().filter(|(_, it)| it.until <= now);
     for file in over.map(|(file, _)| *file).collect::<Vec<_>>() {
-        let Some(slot) = cx.change_state(THIS, |it| it.end_slot(file)) else {
+        let Some(slot) = abandon(cx, file) else {
             continue;
         };
-        if slot.parts > 0 {
-            store::append(cx, file.erase_parts(slot.head.attempt));
-        }
-        usage::give_back(cx, &slot.owner, file, &slot.head);
         let text = Some("the server cannot sign a URL for its bucket");
         slot.reply(cx, |it| {
             it.error_reply(StanzaCondition::ResourceConstraint, text)

@@ -1,5 +1,7 @@
 //! Removes stanzas from the queue of a session that may stay detached for days.
 
+use std::collections::BTreeSet;
+
 use super::SessionId;
 use super::item::Item;
 use super::queue::Gone;
@@ -27,6 +29,56 @@ impl Effects<'_> {
         }
         session.carried = session.carried.min(session.queue.end());
         self.router.release(&gone);
+    }
+
+    /// Removes the messages at the chosen indices from the queue of a client, without errors.
+    ///
+    /// One that may have been written keeps its position, because the client's `h` may count it.
+    /// An empty headline takes its place, which a client ignores.
+    pub(crate) fn withdraw_queued(&mut self, id: SessionId, chosen: &BTreeSet<usize>) {
+        if chosen.is_empty() {
+            return;
+        }
+        let Some(session) = self.router.sessions.get_mut(&id) else {
+            return;
+        };
+
+        let written = match session.attached.is_some() || session.polling.is_some() {
+            true => session.queue.end(),
+            false => session.carried,
+        };
+        let attributes = [
+            ("from", session.name.domain()),
+            ("to", session.name.as_str()),
+            ("type", "headline"),
+        ];
+        let filler = RoutedStanza::made(Kind::Message, &attributes, "");
+
+        let mut withdrawn = Vec::new();
+        for (at, item) in session.queue.take().into_iter().enumerate() {
+            if !chosen.contains(&at) {
+                session.queue.push(item);
+                continue;
+            }
+            if session.queue.end() < written {
+                let filler = Item::new(filler.clone(), item.position(), item.stamp, false);
+                self.router.queued_bytes += filler.cost();
+                self.router.ledger.replies += 1;
+                session.queue.push(filler);
+            }
+            withdrawn.push(item);
+        }
+
+        for item in withdrawn {
+            self.router.release(&Gone {
+                originals: item.original.into(),
+                cost: item.cost(),
+                shared: item.shared_text().into_iter().collect(),
+            });
+            if item.original {
+                self.expire(&item, None);
+            }
+        }
     }
 
     /// Answers the chosen IQ requests in the queue of a detached session by an error.

@@ -50,15 +50,15 @@ const ALLOWED: &[(&str, &str)] = &[
     ("push", "accounts blocking federation muc presence"),
     ("sleep", "presence push roster"),
     ("archive", "erasure muc offload roster store"),
-    ("retraction", "archive muc offline store"),
     (
         "pep",
         "blocking caps disco erasure federation muc offload presence private_xml roster store",
     ),
     ("upload", "disco erasure shares store"),
+    ("retraction", "archive incarnation muc offline store upload"),
     (
         "abuse",
-        "accounts archive incarnation offline push store upload",
+        "accounts archive incarnation offline push retraction store upload",
     ),
     ("password", "abuse accounts"),
     (

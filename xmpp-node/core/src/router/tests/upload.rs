@@ -18,7 +18,7 @@ const PART: u64 = PART_BYTES as u64;
 /// Each entry of a test takes a second.
 const DAY: u64 = 86_400;
 
-fn settings() -> Settings {
+pub(super) fn settings() -> Settings {
     Settings {
         url: "https://chat.test".to_owned(),
         file_bytes: 3 * PART,

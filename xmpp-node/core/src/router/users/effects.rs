@@ -82,6 +82,7 @@ impl Effects<'_> {
         for session in self.sessions_of(user) {
             self.end_client(session);
         }
+        self.emit(Event::Revoked(user));
     }
 
     /// Ends the session of a client.

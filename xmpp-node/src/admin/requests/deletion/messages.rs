@@ -1,10 +1,13 @@
 //! The requests `find_messages` and `delete_message`.
 
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::store::{Collection, Query};
-use xmpp_core::modules::transfer;
+use xmpp_core::modules::{retraction, transfer};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, MessageSummary};
 use xmpp_node_api::time::Timestamp;
 
@@ -14,6 +17,7 @@ use crate::node::Node;
 
 const DEFAULT_LIMIT: u32 = 20;
 const TEXT_CHARACTERS: usize = 500;
+const REMAINS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Node {
     pub(in crate::admin::requests) async fn find_messages(
@@ -47,9 +51,20 @@ impl Node {
         let find = || async {
             let (jid, mut found, _) = self.search_messages(&search).await?;
             let message = found.pop().ok_or_else(|| no_message(owner, id))?;
-            Ok((jid, Object::Message(message.stored), ()))
+            Ok((
+                jid,
+                Object::message(&self.streams.applied.router(), message),
+                (),
+            ))
         };
-        self.delete_found(find, no_message(owner, id)).await
+        self.delete_found(find, no_message(owner, id)).await?;
+
+        // The leader removes corrections and files. It continues after this wait if the store is slow.
+        let (applied, end) = (&self.streams.applied, Instant::now() + REMAINS_TIMEOUT);
+        while retraction::is_pending(&applied.router(), id) && Instant::now() < end {
+            sleep(Duration::from_millis(20)).await;
+        }
+        Ok(())
     }
 
     /// The owner, the newest messages that fit, and whether there may be older ones. An unknown id is an error.

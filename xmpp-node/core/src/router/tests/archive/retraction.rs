@@ -1,5 +1,8 @@
 //! Authors retract their messages (XEP-0424), and the ids by which clients name them.
 
+mod files;
+mod remains;
+
 use super::*;
 use crate::modules::retraction::Search;
 

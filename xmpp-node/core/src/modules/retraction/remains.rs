@@ -1,0 +1,107 @@
+//! Completes the removal of a message by a moderator or an administrator. `archive` has replaced
+//! the one row that they name; its other versions, its queued copies and its files remain.
+
+use serde::{Deserialize, Serialize};
+
+use super::matching::{Author, Removed, Retraction, id_in};
+use super::steps::{delete_files, remove_in_room, remove_personal, withdraw};
+use super::versions::{Candidate, Version};
+use super::{copies, files};
+use crate::jid::{BareJid, Jid};
+use crate::modules::archive::{self, FoundMessage};
+use crate::modules::muc;
+use crate::modules::store::{Data, Row};
+use crate::modules::upload::FileId;
+use crate::ns;
+use crate::router::{Added, Effects, Router};
+use crate::tag::parsed;
+
+/// What finds the remains of a message. It has none of its text, so it can enter the log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remains {
+    id: String,
+    peer: String,
+    author: Author,
+    removed: Removed,
+    files: Vec<FileId>,
+}
+
+impl Remains {
+    /// Those of a message that an administrator deletes.
+    pub(in crate::modules) fn of_deleted(router: &Router, found: &FoundMessage) -> Option<Self> {
+        let stored = &found.stored;
+        let peer = stored.row.as_ref().map_or(&stored.from, |(.., peer)| peer);
+        let mut remains = Self::read(router, stored.id.clone(), peer, found.time, &found.stanza)?;
+        remains.removed.by_administrator = true;
+        Some(remains)
+    }
+
+    /// Those of a message that a moderator has removed.
+    pub(super) fn of_moderated(router: &Router, row: &Row) -> Option<Self> {
+        Self::read(
+            router,
+            archive::id_of(row),
+            &row.peer,
+            row.id.time,
+            &row.data,
+        )
+    }
+
+    fn read(router: &Router, id: String, peer: &str, time: u64, text: &Data) -> Option<Self> {
+        let message = parsed(str::from_utf8(&text.0).ok()?)?;
+        let from = Jid::from_normalized(message.value("from").as_deref().unwrap_or(peer)).ok()?;
+        let is_in_room = router.is_service(from.domain())
+            || message.children().any(|it| it.is("x", ns::MUC_USER));
+        let author = match id_in(&message, "occupant-id", ns::OCCUPANT_ID) {
+            _ if router.is_local(from.domain()) => Author::User(from.bare()),
+            Some(id) => Author::Occupant(from.bare(), id),
+            None if is_in_room => Author::Nick(from),
+            None => Author::User(from.bare()),
+        };
+
+        let removed = Removed {
+            version: Version::of(&message),
+            time,
+            by_administrator: false,
+        };
+        let candidate = Candidate {
+            message,
+            id: None,
+            time,
+        };
+        let files = files::of(files::keys(router), &candidate);
+        Some(Self {
+            id,
+            peer: peer.to_owned(),
+            author,
+            removed,
+            files,
+        })
+    }
+
+    /// Removes them from memory, and records what must be searched in the store.
+    pub(in crate::modules) fn remove(&self, cx: &mut Effects<'_>, owner: BareJid<'_>) {
+        let mut retraction = Retraction {
+            target: self.id.clone(),
+            id: Some(format!("retract-{}", self.id)),
+            author: self.author.clone(),
+            removed: Added::default(),
+        };
+        let Some(removed) = retraction.removed.get_mut(cx.level()) else {
+            return;
+        };
+        *removed = Some(self.removed.clone());
+
+        if muc::find_room(cx, owner).is_some() {
+            remove_in_room(cx, owner, &self.peer, &retraction, 0);
+        } else {
+            let peer = self.peer.split('/').next().unwrap_or_default();
+            if self.author.address().as_str() == peer {
+                withdraw(cx, owner, &retraction, true);
+            }
+            remove_personal(cx, owner, peer, &retraction);
+        }
+        copies::remove_by_ids(cx, owner, [self.id.clone()]);
+        delete_files(cx, owner, &retraction, self.files.clone());
+    }
+}

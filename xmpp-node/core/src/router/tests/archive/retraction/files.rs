@@ -1,0 +1,102 @@
+//! The uploaded files of removed messages.
+
+use super::remains::{By, WAYS};
+use super::*;
+use crate::modules::upload::{self, Keys, uploads};
+use crate::router::tests::upload::settings;
+
+impl Chat {
+    fn with_uploads() -> Self {
+        let mut chat = Self::new();
+        let set = upload::Command::Set(settings(), Keys(5));
+        chat.harness.propose(1, &set.into());
+        chat
+    }
+
+    /// Returns the URL.
+    fn upload(&mut self, user: &str, content: &str) -> String {
+        let request = format!(
+            "<request xmlns='urn:xmpp:http:upload:0' filename='a' size='{}'/>",
+            content.len()
+        );
+        let slot = self.answer(user, "get", "upload.example.test", &request);
+        let file = *uploads(&self.harness.router)
+            .slots()
+            .keys()
+            .next()
+            .expect("a slot");
+
+        let data = store::Data::copied(content.as_bytes());
+        for command in [
+            upload::Command::Begin(file, 1),
+            upload::Command::Part(file, 1, 0, data),
+        ] {
+            self.harness.propose(1, &command.into());
+        }
+        slot.rsplit('\'').nth(1).expect("a URL").to_owned()
+    }
+}
+
+#[test]
+fn only_the_new_files_of_the_author_go_with_a_message() {
+    for way @ (_, to) in WAYS {
+        let mut chat = Chat::with_uploads();
+        let old = chat.upload("bob", "OLD");
+        chat.harness.wait(7 * 3600);
+        let [first, second, quoted] =
+            ["FIRST", "SECOND", "QUOTED"].map(|it| chat.upload("bob", it));
+        let other = chat.upload("ann", "OTHER");
+
+        let attached = format!("<x xmlns='jabber:x:oob'><url>{second}</url></x>");
+        chat.post(
+            "bob",
+            to,
+            "m",
+            &format!("<body>&gt; {quoted}\nlook: {first} {other} {old}</body>"),
+        );
+        chat.post("bob", to, "c", &(correct("m", "better") + &attached));
+        chat.remove(way, "m", "look:");
+
+        let kept = ["OLD", "QUOTED", "OTHER"];
+        assert_eq!(
+            ["FIRST", "SECOND"].map(|it| chat.is_stored(it)),
+            [false; 2],
+            "{way:?}"
+        );
+        assert_eq!(kept.map(|it| chat.is_stored(it)), [true; 3], "{way:?}");
+        assert_eq!(
+            uploads(&chat.harness.router).bytes(false),
+            kept.concat().len() as u64
+        );
+    }
+}
+
+#[test]
+fn a_file_goes_with_the_last_message_in_which_its_author_shares_it() {
+    for way @ (_, to) in WAYS {
+        let (mut chat, cat) = (Chat::with_uploads(), "cat@example.test");
+        let body = format!("<body>look: {}</body>", chat.upload("bob", "PHOTO"));
+        chat.post("bob", to, "m", &body);
+        chat.post("bob", cat, "n", &body);
+        chat.post("ann", BOB, "m", &body);
+
+        chat.remove((By::Author, cat), "n", "look:");
+        assert!(chat.is_stored("PHOTO"), "{way:?}");
+        chat.remove(way, "m", "look:");
+        assert!(!chat.is_stored("PHOTO"), "{way:?}");
+    }
+}
+
+#[test]
+fn without_an_archive_a_file_goes_with_its_waiting_message() {
+    for (to, seconds) in [(ANN, 0), (ANN, 100), (ROOM, 0)] {
+        let mut chat = Chat::with_uploads();
+        chat.set(false, None);
+        let body = format!("<body>look: {}</body>", chat.upload("bob", "PHOTO"));
+        chat.post("bob", to, "m", &body);
+        chat.harness.wait(seconds);
+
+        chat.remove((By::Author, to), "m", "look:");
+        assert!(!chat.is_stored("PHOTO"), "{to} {seconds}");
+    }
+}
