@@ -886,7 +886,7 @@ spec:
                           Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
-                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
                         description: One audience to accept in addition to those in
@@ -1538,7 +1538,7 @@ spec:
                             `RS256`. Default: any algorithm that matches the key type.'
                           maxLength: 5
                           nullable: true
-                          pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                          pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                           type: string
                         audience:
                           description: One audience to accept in addition to those
@@ -2706,7 +2706,7 @@ spec:
                           Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
-                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
                         description: One audience to accept in addition to those in

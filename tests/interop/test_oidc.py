@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from directories import attempt, online, roster
 from harness import CEILING, Cluster, Harness, Node, eventually, wait_until
@@ -110,6 +111,17 @@ async def test_a_token_without_the_claim_keeps_the_groups(harness: Harness, issu
         assert [await is_contact(it) for it in (["sales"], None, [], None, ["sales"])] == [True, True, False, False, True]
         trust(node, issuer, "--oidc-clear-groups-without-claim")
         assert not await is_contact(None)
+
+
+async def test_a_new_key_under_an_old_id_is_fetched_at_once(harness: Harness, issuer: MockIssuer) -> None:
+    async with harness.node() as node:
+        trust(node, issuer)
+        old = issuer.token("ann")
+        assert await bearer(node, old) == ANN
+
+        issuer.key = Ed25519PrivateKey.generate()
+        assert await bearer(node, issuer.token("ann")) == ANN
+        assert "unknown key" in await refusal(node, old)
 
 
 async def test_log_and_doctor_have_the_cause_and_never_the_token(harness: Harness, issuer: MockIssuer) -> None:

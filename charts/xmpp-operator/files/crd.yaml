@@ -850,7 +850,7 @@ spec:
                         description: "The required signature algorithm, such as `RS256`. Default: any algorithm that matches the key type."
                         maxLength: 5
                         nullable: true
-                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
                         description: One audience to accept in addition to those in `audiences`.
@@ -1470,7 +1470,7 @@ spec:
                           description: "The required signature algorithm, such as `RS256`. Default: any algorithm that matches the key type."
                           maxLength: 5
                           nullable: true
-                          pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                          pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                           type: string
                         audience:
                           description: One audience to accept in addition to those in `audiences`.
@@ -2614,7 +2614,7 @@ spec:
                         description: "The required signature algorithm, such as `RS256`. Default: any algorithm that matches the key type."
                         maxLength: 5
                         nullable: true
-                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$
+                        pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
                         description: One audience to accept in addition to those in `audiences`.

@@ -88,7 +88,7 @@ pub struct TokensSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 5),
-        regex(pattern = r"^((HS|RS|PS)(256|384|512)|ES256|ES384|EdDSA)$")
+        regex(pattern = r"^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$")
     )]
     pub algorithm: Option<String>,
     /// Accepted issuers (`iss`), at most 100. Default: any.

@@ -11,6 +11,7 @@
 //!
 //! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
 
+mod fetching;
 mod keys;
 mod remote;
 mod rules;
@@ -29,6 +30,7 @@ use xmpp_node_api::admin::{self, TokenKeys};
 use xmpp_node_api::config::{self, Fault};
 
 use self::keys::Keys;
+pub(crate) use self::keys::needs_p521;
 use self::remote::Remote;
 use self::signed::Signed;
 use crate::auth::key_file::{KeyFile, Parse};
@@ -212,13 +214,6 @@ impl Tokens {
         match &self.keys {
             Source::Remote(remote) => remote.fault(),
             Source::File(_) | Source::Fixed(_) => None,
-        }
-    }
-
-    /// Fetches the keys that [`Self::check`] needs for a token, if they come from a URL.
-    pub(crate) async fn fetch_keys(&self, token: Option<&str>) {
-        if let (Source::Remote(remote), Some(Ok(token))) = (&self.keys, token.map(Signed::parse)) {
-            remote.refresh(token.kid.as_deref()).await;
         }
     }
 

@@ -11,6 +11,7 @@ use xmpp_node_client::nearest::instead;
 
 use super::bridges::not_initialized;
 use crate::auth::domains::Served;
+use crate::auth::jwt::needs_p521;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
 use crate::runtime::managed;
@@ -80,6 +81,12 @@ impl Node {
         {
             let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
             return Err(self.level_failure(too_low, Level::DIRECTORY_OPTIONS));
+        }
+        if self.streams.applied.router().level() < Level::P521_KEYS
+            && new.tokens.as_ref().is_some_and(|it| needs_p521(&it.keys))
+        {
+            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            return Err(self.level_failure(too_low, Level::P521_KEYS));
         }
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;

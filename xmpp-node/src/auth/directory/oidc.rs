@@ -6,6 +6,7 @@
 mod claims;
 mod issuer;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
@@ -21,6 +22,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use self::claims::{Claims, GOOGLE, Mismatch};
 use self::issuer::Issuer;
 use super::{Directory, Kind, Person, Users, fault};
+use crate::auth::jwt::{TokenError, Tokens};
 use crate::runtime::workers::Requester;
 
 /// How often the keys are fetched.
@@ -51,9 +53,21 @@ impl Directory {
         let Ok(keys) = keys else {
             return Login::Unavailable;
         };
-        let verify = move || keys.verified(token.expose(), SystemTime::now());
+
+        let token = Arc::new(token);
+        let verify = |keys: Arc<Tokens>| {
+            let token = Arc::clone(&token);
+            requester.run(move || keys.verified(token.expose(), SystemTime::now()))
+        };
+        let mut verified = verify(Arc::clone(&keys)).await;
+        if matches!(verified, Err(TokenError::Signature(_)))
+            && let Some(keys) = oidc.issuer.successors(&keys).await
+        {
+            verified = verify(keys).await;
+        }
+
         let domain = &self.domain;
-        let claims = match requester.run(verify).await {
+        let claims = match verified {
             Ok(claims) => claims,
             Err(error) => {
                 report(ClientRefusalCause::OidcToken, &format!("{domain}: {error}"));

@@ -5,6 +5,7 @@
 
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use p521::ecdsa::signature::Verifier as _;
 use ring::hmac;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::Deserialize;
@@ -14,6 +15,7 @@ use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
 use xmpp_files::pem::{self, Blocks};
 use xmpp_files::text;
+use xmpp_node_api::admin::TokenKeys;
 use zeroize::Zeroizing;
 
 /// All keys of a file.
@@ -36,6 +38,7 @@ enum Material {
     Rsa { modulus: Vec<u8>, exponent: Vec<u8> },
     P256(Vec<u8>),
     P384(Vec<u8>),
+    P521(Vec<u8>),
     Ed25519(Vec<u8>),
 }
 
@@ -53,6 +56,10 @@ impl Keys {
 }
 
 impl Key {
+    const fn is_p521(&self) -> bool {
+        matches!(self.material, Material::P521(_))
+    }
+
     /// Whether a token that names the key `id` may be signed with this one.
     pub(super) fn has_id(&self, id: Option<&str>) -> bool {
         id.is_none() || self.id.is_none() || self.id.as_deref() == id
@@ -89,12 +96,31 @@ impl Key {
             }),
             (Material::P256(key), "ES256") => public(&signature::ECDSA_P256_SHA256_FIXED, key),
             (Material::P384(key), "ES384") => public(&signature::ECDSA_P384_SHA384_FIXED, key),
+            // ring lacks this curve.
+            (Material::P521(key), "ES512") => p521::ecdsa::VerifyingKey::from_sec1_bytes(key)
+                .and_then(|key| {
+                    key.verify(message, &p521::ecdsa::Signature::from_slice(signature)?)
+                })
+                .is_ok(),
             (Material::Ed25519(key), "Ed25519") => {
                 let key = UnparsedPublicKey::new(&signature::ED25519, key);
                 key.verify(message, signature).is_ok()
             }
             _ => false,
         }
+    }
+}
+
+/// Whether a release without the curve P-521 cannot read these keys. It skips such a key in a set.
+pub(crate) fn needs_p521(keys: &TokenKeys) -> bool {
+    match keys {
+        TokenKeys::Key(text) => {
+            single(text.expose().as_bytes()).is_ok_and(|it| it.usable.iter().any(Key::is_p521))
+        }
+        TokenKeys::Jwks(text) => {
+            set(text.expose().as_bytes()).is_ok_and(|it| it.usable.iter().all(Key::is_p521))
+        }
+        TokenKeys::JwksUrl(_) | TokenKeys::KeyServer(_) => false,
     }
 }
 
@@ -202,7 +228,7 @@ fn is_public(text: &str) -> bool {
 
 fn public(key: &SubjectPublicKeyInfo<'_>) -> Result<Material, &'static str> {
     const ED25519: &str = "1.3.101.112";
-    let unknown = "contains an unsupported key type: use RSA with at least 2048 bits, P-256, P-384 or Ed25519";
+    let unknown = "contains an unsupported key type: use RSA with at least 2048 bits, P-256, P-384, P-521 or Ed25519";
     let data = key.subject_public_key.data.to_vec();
     match key.parsed() {
         Ok(PublicKey::RSA(rsa)) if rsa.key_size() >= 2048 => Ok(Material::Rsa {
@@ -226,6 +252,7 @@ fn point(data: Vec<u8>) -> Option<Material> {
     match data.len() {
         65 => Some(Material::P256(data)),
         97 => Some(Material::P384(data)),
+        133 => Some(Material::P521(data)),
         _ => None,
     }
 }
@@ -312,6 +339,7 @@ fn material(jwk: &Value) -> Result<Material, String> {
         }
         (Some("EC"), Some("P-256")) => (Material::P256(point(32)?), &["ES256"]),
         (Some("EC"), Some("P-384")) => (Material::P384(point(48)?), &["ES384"]),
+        (Some("EC"), Some("P-521")) => (Material::P521(point(66)?), &["ES512"]),
         (Some("OKP"), Some("Ed25519")) => (Material::Ed25519(coordinate("x", 32)?), &["Ed25519"]),
         (Some("oct"), _) => (
             Material::Secret(Zeroizing::new(decode("k")?)),
@@ -319,7 +347,7 @@ fn material(jwk: &Value) -> Result<Material, String> {
         ),
         _ => {
             return Err(
-                "the key type must be RSA, P-256, P-384, Ed25519 or a shared secret (kty, crv)"
+                "the key type must be RSA, P-256, P-384, P-521, Ed25519 or a shared secret (kty, crv)"
                     .to_owned(),
             );
         }

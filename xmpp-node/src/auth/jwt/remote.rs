@@ -6,7 +6,7 @@
 //! |---|---|
 //! | a request | see [`crate::auth::http_client`]; three redirections |
 //! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
-//! | requests for one URL, which anybody can cause by an unknown `kid` | one in [`PAUSE`] |
+//! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`PAUSE`] |
 //! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
 //! | files of a key server with keys | [`FILES`] |
 
@@ -56,10 +56,19 @@ struct Known {
     next: Option<Instant>,
 }
 
+/// Whether a cached key with the right `kid` makes a request unnecessary.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cached {
+    Trusted,
+    Doubted,
+}
+
 impl Known {
-    fn is_due(&self, kid: Option<&str>) -> bool {
+    fn is_due(&self, kid: Option<&str>, cached: Cached) -> bool {
         let is_good = |(keys, until): &(Arc<Keys>, Instant)| {
-            Instant::now() < *until && keys.usable.iter().any(|it| it.has_id(kid))
+            cached == Cached::Trusted
+                && Instant::now() < *until
+                && keys.usable.iter().any(|it| it.has_id(kid))
         };
         !self.keys.as_ref().is_some_and(is_good) && self.next.is_none_or(|it| it <= Instant::now())
     }
@@ -90,18 +99,18 @@ impl Remote {
     }
 
     /// Fetches the keys for a token with this `kid`, if that is due.
-    pub(super) async fn refresh(&self, kid: Option<&str>) {
+    pub(super) async fn refresh(&self, kid: Option<&str>, cached: Cached) {
         let Some((file, url)) = self
             .url_for(kid)
             .and_then(|url| Some((self.file(&url)?, url)))
         else {
             return;
         };
-        if !lock(&file.known).is_due(kid) {
+        if !lock(&file.known).is_due(kid, cached) {
             return;
         }
         let _turn = file.turn.lock().await;
-        if !lock(&file.known).is_due(kid) {
+        if !lock(&file.known).is_due(kid, cached) {
             return;
         }
         let fetched = self.fetch(&url).await;
@@ -136,7 +145,7 @@ impl Remote {
             files.retain(|_, file| {
                 until(file).is_some()
                     || Arc::strong_count(file) > 1
-                    || !lock(&file.known).is_due(None)
+                    || !lock(&file.known).is_due(None, Cached::Trusted)
             });
             let good: Vec<(Instant, &String)> = files
                 .iter()
@@ -199,4 +208,24 @@ fn lifetime(response: &Response) -> Duration {
             .unwrap_or(3600)
             .clamp(*LIFETIME.start(), *LIFETIME.end()),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_doubted_key_is_fetched_again_after_the_pause() {
+        let keys = Arc::new(keys::single(b"any").expect("a key"));
+        let due = |pause| {
+            let known = Known {
+                keys: Some((Arc::clone(&keys), Instant::now() + 100 * PAUSE)),
+                next: Some(Instant::now() + pause),
+            };
+            [Cached::Trusted, Cached::Doubted].map(|it| known.is_due(Some("1"), it))
+        };
+
+        assert_eq!(due(Duration::ZERO), [false, true]);
+        assert_eq!(due(10 * PAUSE), [false, false]);
+    }
 }

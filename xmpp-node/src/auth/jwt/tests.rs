@@ -123,9 +123,13 @@ fn public_keys_of_all_kinds_check_what_another_library_signed() {
     for vector in vectors["tokens"].as_array().expect("a list") {
         let text = |name: &str| vector[name].as_str().expect("text").to_owned();
         let one = tokens(text("pem").as_bytes(), "key = 'keys'").expect("a key");
+        let stored = TokenKeys::Key(admin::Secret::new(text("pem")));
+        assert_eq!(needs_p521(&stored), text("kid") == "p");
         for tokens in [&set, &one] {
             let grant = tokens.check(Some(&text("token")), now).expect("good");
             assert_eq!(grant.room.as_deref(), Some("tea"), "{}", text("kid"));
+            let changed = tokens.check(Some(&text("token").replacen(".e", ".f", 1)), now);
+            assert!(matches!(changed, Err(TokenError::Signature(_))));
             // A public key is no secret, so it must not be taken for one.
             let forged = signed(
                 "HS256",

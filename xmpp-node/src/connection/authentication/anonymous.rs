@@ -1,7 +1,5 @@
 //! Clients that log in without a secret (ANONYMOUS).
 
-use std::time::SystemTime;
-
 use ring::hmac;
 use tokio::time::Instant;
 
@@ -22,12 +20,7 @@ impl Connection {
         self.negotiate_by = Instant::now() + QUEUED;
         self.pending = Pending::new(async move {
             let claims = match tokens.zip(token) {
-                Some((tokens, token)) => {
-                    tokens.fetch_keys(Some(&token)).await;
-                    requester
-                        .run(move || tokens.check(Some(&token), SystemTime::now()))
-                        .await
-                }
+                Some((tokens, token)) => tokens.fetch_and_check(&token, &requester).await,
                 None => Err(TokenError::Missing),
             };
             Done::Token {

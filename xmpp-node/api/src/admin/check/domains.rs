@@ -27,9 +27,9 @@ const ROOM_FIELDS: [&str; 15] = [
     "allowpm",
     "presencebroadcast",
 ];
-const ALGORITHMS: [&str; 12] = [
+const ALGORITHMS: [&str; 13] = [
     "HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256",
-    "ES384", "EdDSA",
+    "ES384", "ES512", "EdDSA",
 ];
 /// The first labels of the services that Jitsi's clients expect below its domain.
 const JITSI_SERVICES: [&str; 9] = [

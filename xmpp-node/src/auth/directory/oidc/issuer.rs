@@ -1,7 +1,8 @@
 //! The signing keys of an issuer, found by its configuration (OpenID Connect Discovery, 4).
 //!
-//! The last keys stay in force until the issuer publishes another set, and a token whose key is known never waits for the issuer. Anybody can cause a
-//! fetch with an unknown `kid`, so all callers share one fetch, and at most one begins in each [`MIN_INTERVAL`].
+//! The last keys stay in force until the issuer publishes another set, and a token that they verify never waits for the issuer.
+//! Anybody can cause a fetch with an unknown `kid`, so all callers share one fetch, and at most one begins in each [`MIN_INTERVAL`].
+//! Wrong signatures cause at most one in each [`DOUBT_INTERVAL`].
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -19,6 +20,7 @@ use crate::auth::jwt::Tokens;
 use crate::runtime::lock;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
+const DOUBT_INTERVAL: Duration = Duration::from_secs(10);
 const REACH: &str = "check that the URL is correct and reachable from every node, and specify \
      the CA that issued the server's certificate";
 
@@ -32,6 +34,8 @@ pub(super) struct Issuer {
     fault: Mutex<Option<DirectoryFault>>,
     /// Is locked during a fetch.
     last: tokio::sync::Mutex<Option<Attempt>>,
+    /// When a wrong signature has last caused a fetch. Is locked during that fetch.
+    doubted: tokio::sync::Mutex<Option<Instant>>,
 }
 
 struct Attempt {
@@ -56,6 +60,7 @@ impl Issuer {
             published: Mutex::default(),
             fault: Mutex::default(),
             last: tokio::sync::Mutex::default(),
+            doubted: tokio::sync::Mutex::default(),
         })
     }
 
@@ -83,6 +88,20 @@ impl Issuer {
             Some(keys) => Ok(keys),
             None => self.fetch().await,
         }
+    }
+
+    /// The keys that have replaced those with which a signature has failed, if there are any. An
+    /// issuer may publish a new key under the `kid` of an old one.
+    pub(super) async fn successors(&self, failed: &Arc<Tokens>) -> Option<Arc<Tokens>> {
+        let mut doubted = self.doubted.lock().await;
+        // During an outage, the background task is already trying.
+        if self.fault().is_none() && doubted.is_none_or(|it| it.elapsed() >= DOUBT_INTERVAL) {
+            let fetched = self.fetch().await;
+            *doubted = Some(Instant::now());
+            fetched.ok()?;
+        }
+
+        self.cached().filter(|it| !Arc::ptr_eq(it, failed))
     }
 
     /// The keys that the issuer has published since this call began, or a recent failure.

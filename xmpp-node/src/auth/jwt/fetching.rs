@@ -1,0 +1,43 @@
+//! Checks a token whose key may have to be fetched first.
+
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use xmpp_core::router::TokenClaims;
+
+use super::remote::Cached;
+use super::signed::Signed;
+use super::{Source, TokenError, Tokens};
+use crate::runtime::workers::Requester;
+
+impl Tokens {
+    /// Runs [`Self::check`] on a worker, with current keys if they come from a URL.
+    pub(crate) async fn fetch_and_check(
+        self: Arc<Self>,
+        token: &str,
+        requester: &Requester,
+    ) -> Result<TokenClaims, TokenError> {
+        let check = || {
+            let (tokens, token) = (Arc::clone(&self), zeroize::Zeroizing::new(token.to_owned()));
+            requester.run(move || tokens.check(Some(&token), SystemTime::now()))
+        };
+        let (Source::Remote(remote), Ok(signed)) = (&self.keys, Signed::parse(token)) else {
+            return check().await;
+        };
+
+        let kid = signed.kid.as_deref();
+        remote.refresh(kid, Cached::Trusted).await;
+        let used = remote.cached(kid);
+        let checked = check().await;
+        if !matches!(checked, Err(TokenError::Signature(_))) {
+            return checked;
+        }
+
+        // The server may have a new key under the same `kid`.
+        remote.refresh(kid, Cached::Doubted).await;
+        match used.zip(remote.cached(kid)) {
+            Some((old, new)) if !Arc::ptr_eq(&old, &new) => check().await,
+            _ => checked,
+        }
+    }
+}
