@@ -202,8 +202,36 @@ impl State {
 /// An error with its cause. The server's details are left out, since they can quote a row.
 pub(super) fn described(error: &tokio_postgres::Error) -> String {
     match (error.as_db_error(), error.source()) {
-        (Some(said), _) => said.message().to_owned(),
+        (Some(said), _) => with_advice(said.message()),
         (None, Some(cause)) => format!("{error}: {cause}"),
         (None, None) => error.to_string(),
+    }
+}
+
+/// Explains a refusal of PgBouncer, which has no error code of its own.
+fn with_advice(message: &str) -> String {
+    if !(message.starts_with("unsupported startup parameter") && message.contains("options")) {
+        return message.to_owned();
+    }
+
+    format!(
+        "{message} (a connection pooler such as PgBouncer rejects the URL parameter options: \
+         remove it, and select the schema with ALTER ROLE <role> SET search_path = <schema>)"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pooler_that_rejects_options_is_named_with_the_fix() {
+        for message in [
+            "unsupported startup parameter: options",
+            "unsupported startup parameter in options: search_path",
+        ] {
+            assert!(with_advice(message).contains("ALTER ROLE"), "{message}");
+        }
+        assert_eq!(with_advice("no such user"), "no such user");
     }
 }
