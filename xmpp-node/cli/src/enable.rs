@@ -24,14 +24,14 @@ pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failur
     let file = ClusterFile::read(home)?;
     check(home)?;
     let client = client(home);
-    let ran = process::holder(home)?.is_some();
-    if !ran && home.cluster_id().is_none() {
+    let former = process::holder(home)?;
+    if former.is_none() && home.cluster_id().is_none() {
         // An interrupted `cluster join` had set the state aside.
         home.take_state_back()?;
     }
     start(home, &client).await?;
     let mut text = begin(home, file, &client).await?;
-    if ran {
+    if former.is_some() && former == process::holder(home)? {
         text.push_str("; it was already running, so configuration changes take effect after you run `xmpp disable` and `xmpp enable`");
     }
     Answer::of(output, &json!({ "running": true, "cluster": text }), || {
@@ -83,9 +83,17 @@ async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
         unit.enable()?;
         return told(wait, process::wait_for(answers, || unit.failed())).await;
     }
+
     if process::holder(home)?.is_some() {
-        return told(wait, process::wait_for(answers, || None)).await;
+        // A process that was killed holds the lock until the kernel has released its memory.
+        let has_ended = || matches!(process::holder(home), Ok(None));
+        let is_settled = async || has_ended() || answers().await;
+        told(wait, process::wait_for(is_settled, || None)).await?;
+        if !has_ended() {
+            return Ok(());
+        }
     }
+
     let mut started = process::start(home)?;
     told(wait, process::wait_for(answers, || started.ended())).await?;
     Unit::tell_if_passed_over(home);
