@@ -10,7 +10,8 @@ use zeroize::Zeroizing;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
-use crate::ports::upload::bucket::{Bucket, SEALED_FOR};
+use crate::ports::upload::bucket::style::{self, Style};
+use crate::ports::upload::bucket::{Bucket, SEALED_FOR, unseal_with_style};
 use crate::ports::upload::limits::limits_of;
 use crate::replication::consensus::ConsensusError;
 use crate::security::sealing;
@@ -24,10 +25,12 @@ impl Node {
         &self,
         wanted: Option<&Upload>,
     ) -> Result<Option<Command>, AdminError> {
-        let (old, old_limits, level) = {
+        let (old, old_style, old_limits, level) = {
             let router = self.streams.applied.router();
+            let sealed = uploads(&router).bucket();
             (
                 self.last_upload_settings(&router),
+                sealed.and_then(|it| unseal_with_style(&self.streams, it)?.1),
                 uploads(&router).settings().map(Settings::limits),
                 router.level(),
             )
@@ -37,6 +40,7 @@ impl Node {
             return Ok(is_on.then_some(Command::Stop));
         };
         let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
+        let mut style = old_style.filter(|_| new.bucket.is_some());
         if let Some(bucket) = &mut new.bucket {
             // A member of an older release cannot read settings with these fields.
             if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::BUCKET_OPTIONS {
@@ -50,7 +54,7 @@ impl Node {
             }
             keep_secret(bucket, old_bucket)?;
             if !is_on || old_bucket != Some(bucket) {
-                probe(bucket).await?;
+                style = probe(bucket, level).await?;
             }
         }
         let limits = limits_of(&new, level);
@@ -63,7 +67,7 @@ impl Node {
             .sealing
             .load_full()
             .ok_or_else(not_initialized)?;
-        let text = Zeroizing::new(serde_json::to_vec(&new).map_err(internal)?);
+        let text = Zeroizing::new(style::encode(&new, style).map_err(internal)?);
         let settings = Settings {
             url: new.url.trim_end_matches('/').to_owned(),
             file_bytes: limits.file_bytes,
@@ -93,9 +97,28 @@ fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(),
     Ok(())
 }
 
-async fn probe(settings: &UploadBucket) -> Result<(), AdminError> {
+/// Tries a bucket, and returns the style of its URLs if that is not the likely one.
+async fn probe(settings: &UploadBucket, level: Level) -> Result<Option<Style>, AdminError> {
     let key = format!("xmpp-upload/probe-{:032x}", random()?);
-    let tried = timeout(PROBE, async { Bucket::new(settings)?.probe(&key).await }).await;
+    let alternative = Style::alternative(settings).filter(|_| level >= Level::BUCKET_STYLE);
+    let both = async {
+        let Err(first) = Bucket::new(settings, None)?.probe(&key).await else {
+            return Ok(None);
+        };
+        if alternative.is_none() {
+            return Err(first);
+        }
+
+        match Bucket::new(settings, alternative)?.probe(&key).await {
+            Ok(()) => Ok(alternative),
+            Err(second) if second == first => Err(first),
+            Err(second) => Err(format!(
+                "{first}; with the other addressing style, {second}"
+            )),
+        }
+    };
+
+    let tried = timeout(PROBE, both).await;
     let tried = tried.unwrap_or_else(|_| Err("the bucket test timed out".to_owned()));
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);

@@ -5,6 +5,8 @@
 //!
 //! Bounds: [`TIMEOUT`] for each request, [`ANSWER_BYTES`] for each response to the probe, and [`LISTED`] objects in one list.
 
+pub(crate) mod style;
+
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -18,6 +20,7 @@ use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
 
+use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
 use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
@@ -47,8 +50,16 @@ pub(super) struct Opened(Mutex<Option<(Vec<u8>, Arc<Bucket>)>>);
 
 /// Opens sealed settings.
 pub(crate) fn unseal(context: &StreamContext, sealed: &[u8]) -> Option<Upload> {
+    unseal_with_style(context, sealed).map(|it| it.0)
+}
+
+/// The same with the style of the bucket's URLs, if that is not the likely one.
+pub(crate) fn unseal_with_style(
+    context: &StreamContext,
+    sealed: &[u8],
+) -> Option<(Upload, Option<Style>)> {
     let opened = context.sealing.load_full()?.open(SEALED_FOR, sealed).ok()?;
-    serde_json::from_slice(opened.expose_secret()).ok()
+    style::decode(opened.expose_secret())
 }
 
 impl Opened {
@@ -56,7 +67,8 @@ impl Opened {
         let sealed = uploads(&context.applied.router()).bucket()?.to_vec();
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known.as_ref().is_none_or(|(of, _)| *of != sealed) {
-            let bucket = Bucket::new(&unseal(context, &sealed)?.bucket?).ok()?;
+            let (settings, style) = unseal_with_style(context, &sealed)?;
+            let bucket = Bucket::new(&settings.bucket?, style).ok()?;
             *known = Some((sealed, Arc::new(bucket)));
         }
         known.as_ref().map(|(_, bucket)| Arc::clone(bucket))
@@ -64,21 +76,17 @@ impl Opened {
 }
 
 impl Bucket {
-    /// Sends nothing yet. The name of the bucket goes into the path, unless the host of the endpoint begins with it.
-    pub(crate) fn new(settings: &UploadBucket) -> Result<Self, String> {
+    /// Sends nothing yet. Without a `style`, it uses the likely one.
+    pub(crate) fn new(settings: &UploadBucket, style: Option<Style>) -> Result<Self, String> {
         let endpoint =
             Url::parse(&settings.endpoint).map_err(|error| format!("invalid endpoint: {error}"))?;
-        let service = endpoint
-            .domain()
-            .and_then(|it| it.strip_prefix(&settings.name)?.strip_prefix('.'));
         let authorities = settings
             .ca
             .as_ref()
             .map(|ca| pem::certificates(ca.as_bytes()))
             .transpose();
         let place = Settings {
-            // `files.example.test` is rather a service than the bucket `files` of `example.test`.
-            virtual_host: service.is_some_and(|it| it.matches('.').count() > 1),
+            virtual_host: style.unwrap_or_else(|| Style::likely(settings)) == Style::VirtualHost,
             endpoint,
             bucket: settings.name.clone(),
             region: settings
@@ -318,15 +326,18 @@ mod tests {
                 "https://files.s3.example.test/",
             ),
         ] {
-            let bucket = Bucket::new(&UploadBucket {
-                endpoint: endpoint.to_owned(),
-                name: "files".to_owned(),
-                region: None,
-                prefix: None,
-                ca: None,
-                access_key_id: "id".to_owned(),
-                secret_access_key: Secret::new("hidden".to_owned()),
-            });
+            let bucket = Bucket::new(
+                &UploadBucket {
+                    endpoint: endpoint.to_owned(),
+                    name: "files".to_owned(),
+                    region: None,
+                    prefix: None,
+                    ca: None,
+                    access_key_id: "id".to_owned(),
+                    secret_access_key: Secret::new("hidden".to_owned()),
+                },
+                None,
+            );
             let bucket = bucket.expect("a bucket");
             assert_eq!(bucket.client.settings().object_url("").as_str(), base);
             assert!(!format!("{bucket:?}").contains("hidden"));

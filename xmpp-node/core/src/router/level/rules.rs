@@ -283,6 +283,8 @@ impl Level {
     pub const FOCUS_REQUEST_FILTER: Self = V0_5;
     /// The stored token keys of a domain can be on the curve P-521.
     pub const P521_KEYS: Self = V0_5;
+    /// The sealed upload settings can name the addressing style of the bucket.
+    pub const BUCKET_STYLE: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.
