@@ -12,7 +12,7 @@
 //! [`Contents`](xmpp_node_api::backup::Contents), which repeat the label, and the state of the cluster.
 //!
 //! The sealed part is that of [age](https://age-encryption.org/v1), so people can open a backup without this program:
-//! `tail -n +3 FILE | age --decrypt`. It is sealed with a passphrase, or for public keys: then whoever makes backups
+//! see `docs/reference/backups.md`. It is sealed with a passphrase, or for public keys: then whoever makes backups
 //! cannot read them.
 
 pub mod age;

@@ -17,6 +17,7 @@ mod model;
 mod owners;
 mod query;
 mod record;
+mod unwritten;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -178,29 +179,6 @@ impl Journal {
     pub fn after(&self, cursor: u64) -> impl Iterator<Item = &Record> {
         self.records
             .range(self.records.partition_point(|it| it.number <= cursor)..)
-    }
-
-    /// Whether a store with the cursor `from` has the same rows of a collection as one with the cursor `to`, if it has taken the erasures up
-    /// to `erased` ahead. It reads all records between them.
-    #[must_use]
-    pub fn spares(&self, collection: Collection, (from, to): (u64, u64), erased: u64) -> bool {
-        let mut between = self.after(from).take_while(|it| it.number <= to);
-        (self.trimmed <= from && to <= self.last)
-            && between.all(|it| match it.change {
-                Change::Put(of, _) | Change::Replace(of, _) => of != collection,
-                Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => it.number <= erased,
-            })
-    }
-
-    /// The records after `from` that affect a collection: its rows, and the erasures that can hide some.
-    pub fn affecting(&self, collection: Collection, from: u64) -> impl Iterator<Item = &Record> {
-        self.after(from).filter(move |it| match it.change {
-            Change::Put(of, _)
-            | Change::Replace(of, _)
-            | Change::Erase(of, ..)
-            | Change::EraseAll(of) => of == collection,
-            Change::Expire(content, _) => content == collection.content,
-        })
     }
 
     /// The lookups that wait, with their numbers.

@@ -3,17 +3,21 @@
 //! Records are numbered alike on all members, so any member can continue after a number. That is right only while the numbers mean the
 //! same records. A [`Position`] therefore names the cluster, its recoveries and its database. It also has checksums of the last records,
 //! since an accepted gap and a rollback of all data directories leave no trace in the state.
+//! If all of those records are gone, [`erased`] finds out whether they were erased or lost.
 //!
 //! A position is stored in clear, so its checksums are keyed.
+
+mod erased;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::journal;
+use xmpp_core::modules::store::{Record, journal};
 use xmpp_core::router::Router;
 use xmpp_node_api::backup::Increment;
 
+use self::erased::LastRow;
 use crate::security::sealing::SealingKey;
 use crate::store::Store;
 use crate::store::backend::Backend;
@@ -22,6 +26,7 @@ use crate::store::backend::Backend;
 const COMPARED: u64 = 64;
 /// A recovery skips 2^32 record numbers.
 const RECOVERY_BITS: u32 = 32;
+const GONE: &str = "the last records of the previous backup are no longer in the store";
 
 /// A place in the history of a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +37,9 @@ pub(crate) struct Position {
     /// The backup has all records up to this one, and may have more.
     through: u64,
     records: Checksums,
+    /// Follows the other fields in the encoding, where release 0.4.0 ignores it.
+    #[serde(skip)]
+    last_row: Option<LastRow>,
 }
 
 /// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and its checksum.
@@ -50,15 +58,22 @@ impl Position {
             database: checksum(key, &database),
             through: journal(router).trimmed(),
             records: Vec::new(),
+            last_row: None,
         }
     }
 
     fn decode(text: &str) -> Option<Self> {
-        postcard::from_bytes(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
+        let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
+        let (position, rest) = postcard::take_from_bytes(&bytes).ok()?;
+        Some(Self {
+            last_row: postcard::from_bytes(rest).unwrap_or_default(),
+            ..position
+        })
     }
 
     fn encode(&self) -> String {
-        URL_SAFE_NO_PAD.encode(postcard::to_stdvec(self).expect("a vector takes any length"))
+        let bytes = postcard::to_stdvec(&(self, self.last_row));
+        URL_SAFE_NO_PAD.encode(bytes.expect("a vector takes any length"))
     }
 
     /// Why a backup at `now` cannot continue after this position. `stored` is what the store now has in place of its records.
@@ -76,7 +91,7 @@ impl Position {
         } else if self.through > now.through || equal.contains(&false) {
             Some("the store has lost records that the previous backup contains")
         } else if equal.is_empty() && !self.records.is_empty() {
-            Some("the last records of the previous backup are no longer in the store")
+            Some(GONE)
         } else {
             None
         }
@@ -92,13 +107,16 @@ impl Store {
         key: &SealingKey,
         after: &str,
     ) -> Option<(Increment, u64)> {
-        now.records = self.checksums(key, now.through).await?;
+        (now.records, now.last_row) = self.checksums(key, now.through).await?;
         let (cursor, reason) = match Position::decode(after) {
             None if after.is_empty() => (None, None),
             None => (None, Some("the position of the previous backup is invalid")),
             Some(old) => {
-                let stored = self.checksums(key, old.through.min(now.through)).await?;
-                let obstacle = old.obstacle(&now, &stored);
+                let (stored, _) = self.checksums(key, old.through.min(now.through)).await?;
+                let mut obstacle = old.obstacle(&now, &stored);
+                if obstacle == Some(GONE) && stored.is_empty() && self.has_erased(&old, key).await {
+                    obstacle = None;
+                }
                 (obstacle.is_none().then_some(old.through), obstacle)
             }
         };
@@ -110,20 +128,44 @@ impl Store {
         Some((increment, cursor.unwrap_or(0)))
     }
 
-    async fn checksums(&self, key: &SealingKey, through: u64) -> Option<Checksums> {
-        let (mut cursor, mut all) = (through.saturating_sub(COMPARED), Vec::new());
-        while cursor < through {
-            let batch = self.fetch(cursor, through).await?;
-            let records = batch.records.iter();
-            all.extend(records.map(|it| {
-                (
-                    through.saturating_sub(it.number) as u8,
-                    checksum(key, it) as u32,
-                )
-            }));
-            cursor = batch.through;
+    async fn checksums(
+        &self,
+        key: &SealingKey,
+        through: u64,
+    ) -> Option<(Checksums, Option<LastRow>)> {
+        let (mut all, mut last_row) = (Vec::new(), None);
+        let add = |record: &Record| {
+            // A tombstone takes the number of its message, which then counts as erased.
+            if record.change.is_tombstone() {
+                return false;
+            }
+
+            let place = through.saturating_sub(record.number) as u8;
+            all.push((place, checksum(key, record) as u32));
+            last_row = LastRow::of(record, key).or(last_row);
+            false
+        };
+
+        self.any_record(through.saturating_sub(COMPARED), through, add)
+            .await?;
+        Some((all, last_row))
+    }
+
+    /// Whether a record in this range passes a test. `None` if no member provides the records.
+    async fn any_record(
+        &self,
+        mut after: u64,
+        through: u64,
+        mut test: impl FnMut(&Record) -> bool,
+    ) -> Option<bool> {
+        while after < through {
+            let batch = self.fetch(after, through).await?;
+            if batch.records.iter().any(&mut test) {
+                return Some(true);
+            }
+            after = batch.through;
         }
-        Some(all)
+        Some(false)
     }
 }
 
@@ -146,8 +188,11 @@ mod tests {
             database: 2,
             through: 100,
             records: vec![(1, 11), (0, 10)],
+            last_row: None,
         };
         assert_eq!(Position::decode(&old.encode()).as_ref(), Some(&old));
+        let released = URL_SAFE_NO_PAD.encode([1, 0, 2, 100, 2, 1, 11, 0, 10]);
+        assert_eq!(Position::decode(&released).as_ref(), Some(&old));
         let at = |change: fn(&mut Position), stored: &[(u8, u32)]| {
             let mut now = old.clone();
             change(&mut now);

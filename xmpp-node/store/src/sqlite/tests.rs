@@ -324,11 +324,11 @@ fn updates_of_an_item_take_no_space_and_force_no_checkpoint() {
 #[test]
 fn a_member_that_is_behind_does_not_bring_back_a_replaced_message() {
     let ((_one, database), (_other, behind)) = (new(), new());
-    let id = xmpp_core::modules::store::RowId { time: 1, tag: 1 };
+    let id = RowId { time: 1, tag: 1 };
     append(&behind, [put(0, 1, 1, "secret")]);
     append(
         &database,
-        [put(0, 1, 1, "secret"), crate::suite::replace(0, id, "gone")],
+        [put(0, 1, 1, "secret"), suite::replace(0, id, "gone")],
     );
 
     let before = database.read(0, 2);

@@ -164,7 +164,7 @@ pub(crate) fn queries_for_the_oldest_row() -> Vec<Query> {
 
 pub(super) fn both_forms_of_sigma_match_in_the_index(database: &dyn Database) {
     let bodies = ["ΟΔΟΣΤΡΩΜΑ", "οδος", "ΟΔΟΙ"];
-    super::append(
+    append(
         database,
         (0..120).map(|it| put(0, it, it, bodies[it as usize % 3])),
     );

@@ -126,7 +126,7 @@ pub(in crate::modules) fn within_quota(
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
     let (now, number) = (cx.now(), journal(cx).last + 1);
     let record = Record { number, change };
-    if cx.sender().is_some() && matches!(record.change, Change::Put(..)) {
+    if cx.sender().is_some() && matches!(record.change, Change::Put(..) | Change::Replace(..)) {
         cx.note_row();
         shares::charge_quota(cx, record.size());
         // A healthy cluster keeps up to half of the budget for stores that are behind.

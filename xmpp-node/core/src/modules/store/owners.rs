@@ -24,7 +24,7 @@ impl Owners {
     pub fn of(router: &Router) -> Self {
         let erased = journal(router).after(0).filter_map(|it| match it.change {
             Change::EraseAll(of) => Some(of.number),
-            Change::Put(..) | Change::Erase(..) | Change::Expire(..) => None,
+            Change::Put(..) | Change::Erase(..) | Change::Expire(..) | Change::Replace(..) => None,
         });
         let mut owners = Self {
             numbers: erased.collect(),
