@@ -4,12 +4,13 @@ import base64
 import json
 import random
 import shutil
+import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from harness import Node, eventually, wait_until
+from harness import CEILING, Node, eventually, need, wait_until
 from postgres import postgres
 from test_embedded_store import StoreCluster, archive, aside, configured, say
 from test_postgresql import arrive, move, rows
@@ -85,6 +86,46 @@ async def test_any_member_continues_a_chain_and_its_restore_has_no_erased_data(c
         # A restored cluster begins a chain of its own, and leaves that of its original alone.
         own = host.xmpp("backup", "--incremental", "--keep", 1, "--recipient", (cluster.directory / "recipient").read_text(), tmp_path)
         assert "parent" not in own and len(list(tmp_path.iterdir())) == 4
+
+
+async def test_a_chain_continues_after_its_last_records_were_erased(cluster: StoreCluster, tmp_path: Path) -> None:
+    leavers = cluster.users()
+    await chat(cluster, leavers, ["short-lived"] * 80)
+    full = await aside(backup, cluster, tmp_path)
+
+    for user in leavers:
+        cluster.nodes[0].ask("remove_user", {"name": user})
+    await aside(cluster.drain)
+    second = await aside(backup, cluster, tmp_path)
+    assert second.get("parent") == name(full), second
+
+
+def test_a_restore_lists_the_accounts_that_can_log_in(cluster: StoreCluster, tmp_path: Path) -> None:
+    host, (enabled, disabled) = cluster.nodes[0], cluster.users()
+    host.ask("put_web_account", {"name": "former", "password": "a long password", "role": "admin"})
+    host.ask("disable_user", {"name": disabled})
+    file, report = backup(cluster, tmp_path)["place"], tmp_path / "report"
+
+    with configured(1) as twin:
+        (empty,) = twin.nodes
+        empty.start()
+        command = ["--socket", empty.socket, "restore", file, "--identity", cluster.directory / "key"]
+        said = empty.run(empty.binaries / "xmpp", *command, XMPP_BACKUP_REPORT=str(report)).stdout
+    assert "1 web administrator(s):\n    former\n" in said and enabled in said and disabled not in said, said
+    assert "1 web administrator(s) (former)" in report.read_text()
+
+
+def test_the_command_of_the_manual_decrypts_each_kind_of_file(cluster: StoreCluster, tmp_path: Path) -> None:
+    need("age")
+    host, manual = cluster.nodes[0], Path(__file__).resolve().parents[2] / "docs/reference/backups.md"
+    (script,) = (it.removeprefix("sh\n") for it in manual.read_text().split("```") if "age --decrypt" in it)
+    files = [backup(cluster, tmp_path)["place"] for _ in range(2)] + [tmp_path / "single"]
+    host.xmpp("backup", "--recipient", (cluster.directory / "recipient").read_text(), files[-1])
+
+    for file in files:
+        line = script.replace("xmpp.backup", str(file)).replace("backup.key", str(cluster.directory / "key"))
+        done = subprocess.run(["sh", "-ec", line], capture_output=True, check=True, timeout=CEILING)
+        assert b'"sealing_key"' in done.stdout and not done.stderr
 
 
 @pytest.mark.parametrize("harm", ["missing", "changed", "truncated"])

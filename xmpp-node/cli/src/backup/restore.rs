@@ -1,5 +1,6 @@
 //! `xmpp restore` begins a new cluster on an empty node, with everything in a backup.
 
+pub(super) mod accounts;
 pub(super) mod ca;
 mod sending;
 
@@ -15,6 +16,7 @@ use xmpp_node_api::status::{NodeRole, StoreBackend};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{step, told};
 
+use self::accounts::Usable;
 use self::ca::Outcome;
 use self::sending::Ready;
 use super::place::Source;
@@ -164,6 +166,10 @@ impl RestoreCommand {
             });
         }
         shown.warnings.extend(ca.and_then(Outcome::warning));
+        match Usable::of(&client).await {
+            Ok(accounts) => shown.usable_accounts = Some(accounts),
+            Err(warning) => shown.warnings.push(warning),
+        }
         shown.place = Some(place);
         shown.report();
         let text = format!(

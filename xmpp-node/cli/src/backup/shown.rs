@@ -8,6 +8,7 @@ use xmpp_node::tls::fingerprint;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
 use xmpp_node_api::status::StoreBackend;
 
+use super::restore::accounts::Usable;
 use super::restore::ca::Outcome;
 
 /// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for images of all releases.
@@ -35,6 +36,9 @@ pub(super) struct Shown {
     /// What a restore has done with the domain CA.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) ca: Option<Outcome>,
+    /// Who can log in after a restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) usable_accounts: Option<Usable>,
     /// Older backups that were removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) removed: Vec<String>,
@@ -73,6 +77,7 @@ impl Shown {
             full_reason: None,
             restored_into: None,
             ca: None,
+            usable_accounts: None,
             removed: Vec::new(),
             warnings: Vec::new(),
         }
@@ -144,6 +149,7 @@ impl Shown {
         for name in &self.removed {
             text += &format!("Removed: {name}\n");
         }
+        text.extend(self.usable_accounts.as_ref().map(Usable::text));
         for Warning { problem, fix } in &self.warnings {
             text += &format!("Warning: {problem}\nFix: {fix}\n");
         }
@@ -205,6 +211,7 @@ impl Shown {
         for warning in &self.warnings {
             line += &format!("; warning: {}", warning.problem);
         }
+        line.extend(self.usable_accounts.as_ref().map(Usable::clause));
         line + "\n"
     }
 }
