@@ -74,8 +74,10 @@ async def test_the_final_import_applies_what_has_changed_since_the_trial(harness
             path, "bob cyd", rooms, accounts_ann='["password"] = "a newer one";', roster_ann=contacts(BOB), roster_dan=contacts(ANN)
         )
         code, preview = data(node, "import", "--dry-run", final)
+        assert (code, names(preview["differences"])) == (1, [f"{ANN}: {CYD} (cluster: blocked, source: absent)"])
+        code, preview = data(node, "import", "--dry-run", "--yes", final)
         assert code == 0 and disabled(node, DAN) == [], preview
-        code, report = data(node, "import", final)
+        code, report = data(node, "import", "--yes", final)
         assert code == 0 and report["changes"] == preview["changes"], report
         assert names(report["changes"]) == [
             ANN,
@@ -123,7 +125,7 @@ async def test_a_partial_export_or_another_source_disables_nobody_without_confir
             os.close(controller)
             os.close(terminal)
             assert (done.returncode == 0) == bool(expected) and disabled(node, *everybody, "eve", "fay") == expected
-        assert data(node, "import", folder(path, "ann bob cyd dan"))[0] == 0 and disabled(node, *everybody) == []
+        assert data(node, "import", "--yes", folder(path, "ann bob cyd dan"))[0] == 0 and disabled(node, *everybody) == []
 
 
 async def test_a_name_that_was_freed_here_gets_no_working_account_and_its_new_owner_no_data(harness: Harness) -> None:

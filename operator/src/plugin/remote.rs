@@ -48,8 +48,9 @@ pub(super) struct Import {
     #[arg(long)]
     force: bool,
     /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts that it had in an
-    /// earlier import.
-    #[arg(long, conflicts_with = "keep_missing")]
+    /// earlier import. Also confirm changes that give access back, such as lifting a ban, enabling a user or restoring
+    /// a replaced password.
+    #[arg(long)]
     yes: bool,
     /// Keep what the source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]

@@ -1,5 +1,6 @@
 //! `xmpp data`: imports users and rooms from other servers, and exports them.
 
+mod access;
 mod batches;
 mod export;
 mod import;
@@ -7,6 +8,7 @@ mod other_servers;
 mod previous;
 mod renames;
 mod report;
+mod skipped;
 mod wording;
 
 use std::sync::atomic::{AtomicU64, Ordering};

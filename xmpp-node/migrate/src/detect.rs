@@ -6,6 +6,7 @@ use std::fs::{File, Permissions};
 use std::io::{self, BufRead as _, Read};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use flate2::read::MultiGzDecoder;
 use memchr::memmem;
@@ -29,17 +30,42 @@ pub(crate) fn read(path: &Path, out: &mut Collector) -> Result<&'static str, Err
     let name = path.display().to_string();
     let mut read = || {
         if path.is_dir() {
+            out.written = out.written.max(written(path));
             return folder(path, out);
         }
         let mut opened = File::open(path)?;
-        match path.is_file()
+        let earlier = out.written.take();
+        let format = match path.is_file()
             && !start(&mut File::open(path)?).is_ok_and(|it| is_gzip(&it) || is_tar(&it))
         {
             true => file(path, out),
             false => packed(&mut opened, &name, out),
-        }
+        };
+
+        // The times in an archive survive copying, so they take precedence over that of its file.
+        out.written = earlier.max(out.written.or_else(|| written(path)));
+        format
     };
     read().map_err(|it| it.at(&name))
+}
+
+/// When a file, or the newest file in a folder, was written. The times of folders do not count,
+/// because unpacking changes them.
+fn written(path: &Path) -> Option<SystemTime> {
+    let (mut newest, mut pending) = (None, vec![path.canonicalize().ok()?]);
+    while let Some(path) = pending.pop() {
+        let Ok(about) = path.symlink_metadata() else {
+            continue;
+        };
+        if about.is_file() {
+            newest = newest.max(about.modified().ok());
+        }
+        if about.is_dir() {
+            let entries = path.read_dir().into_iter().flatten().flatten();
+            pending.extend(entries.map(|it| it.path()));
+        }
+    }
+    newest
 }
 
 fn start(reader: &mut dyn Read) -> io::Result<Vec<u8>> {
@@ -69,6 +95,7 @@ fn packed(reader: &mut dyn Read, name: &str, out: &mut Collector) -> Result<&'st
     });
     let read = unpacked.and_then(|()| {
         if path.is_dir() {
+            out.written = out.written.max(written(&path));
             folder(&path, out)
         } else {
             file(&path, out)

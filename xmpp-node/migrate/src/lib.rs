@@ -34,6 +34,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::time::SystemTime;
 
 use serde::Serialize;
 use xmpp_node_api::admin::transfer::Record;
@@ -91,6 +92,12 @@ impl Source {
     #[must_use]
     pub const fn formats(&self) -> &BTreeSet<&'static str> {
         &self.formats
+    }
+
+    /// When the newest file was written; `None` for a single file from a pipe.
+    #[must_use]
+    pub const fn written(&self) -> Option<SystemTime> {
+        self.collector.written
     }
 
     /// The domains for which there is something.

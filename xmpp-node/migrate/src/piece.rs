@@ -181,6 +181,8 @@ pub(crate) struct Collector {
     pub(crate) unknown_access: BTreeSet<String>,
     pub(crate) push_services: BTreeMap<String, u64>,
     pub(crate) renames: Renames,
+    /// When the newest file was written.
+    pub(crate) written: Option<std::time::SystemTime>,
 }
 
 impl Collector {
@@ -189,6 +191,7 @@ impl Collector {
         Ok(Self {
             renames: Renames::new(options.renames.clone()),
             unknown_access: BTreeSet::new(),
+            written: None,
             options,
             sorter: Sorter::new()?,
             remarks: Remarks::default(),

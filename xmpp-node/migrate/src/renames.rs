@@ -72,6 +72,9 @@ impl Renames {
             RecordData::Room(room) => {
                 self.keys(&mut room.affiliations);
                 self.keys(&mut room.nicks);
+                if let Some(reasons) = &mut room.ban_reasons {
+                    self.keys(reasons);
+                }
             }
             RecordData::Contacts(all) => all.iter_mut().map(|it| &mut it.jid).for_each(address),
             RecordData::Blocked(all) => all.iter_mut().for_each(address),

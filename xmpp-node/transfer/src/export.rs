@@ -28,6 +28,12 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
     let mut texts = texts.into_iter();
     match part {
         Part::Room(room) => Some(RecordData::Room(room_data(*room).into())),
+        Part::RoomWith(room, extras) => {
+            let mut room = room_data(*room);
+            room.settings.archived = extras.archived;
+            room.ban_reasons = Some(extras.ban_reasons).filter(|it| !it.is_empty());
+            Some(RecordData::Room(room.into()))
+        }
         Part::Groups(_) => None,
         Part::Contacts(all) => {
             (!all.is_empty()).then(|| RecordData::Contacts(all.into_iter().map(contact).collect()))
@@ -143,5 +149,6 @@ fn room_data(room: RoomData) -> api::RoomData {
         nicks: room.nicks,
         subject: room.subject,
         subject_by: room.subject_by,
+        ..api::RoomData::default()
     }
 }

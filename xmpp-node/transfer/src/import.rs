@@ -189,7 +189,8 @@ impl Converter {
             }
             (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text)?),
             (RecordData::Room(room), Service::Rooms(defaults)) => {
-                Part::Room(room::convert(&room, defaults, omissions)?.into())
+                let data = room::convert(&room, defaults, omissions)?;
+                Part::of_room(data, room::extras(&room, self.level, omissions))
             }
             (RecordData::Room(_), Service::Users) => {
                 return Err(format!("{domain} has users here, and no rooms"));

@@ -1,19 +1,24 @@
 //! Turns the converted records of a merge into complete lists for the module `origins`, and its plans into a report.
 
+mod former;
+mod report;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::muc::Affiliation;
-use xmpp_core::modules::origins::{self, Change, Command, List, Plan, Topic, Verdict};
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::muc::RoomExtras;
+use xmpp_core::modules::origins::{self, Command, Details, List, Plan, Topic, Verdict};
 use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::modules::transfer::{self, Part};
-use xmpp_core::router::{self, Router};
+use xmpp_core::router::{self, Level, Router};
 use xmpp_core::scram::{Credentials, Hash};
-use xmpp_node_api::admin::merge::{Differences, MAX_NAMES, Merge, MergeOutcome, Merged};
+use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{LeftOut, Record, RecordData, UserData};
 
+pub use self::former::{hold_retirements, spare_reused, take_freed, take_returning};
+pub use self::report::report;
 use crate::import::{COMMAND_BYTES, Step};
 
 /// What must be known of a record after its conversion.
@@ -21,6 +26,17 @@ pub struct Outline {
     owner: Option<Jid>,
     topic: Topic,
     password: Password,
+    /// The name of a PEP node.
+    node: Option<String>,
+}
+
+/// The credentials of a user in the cluster.
+#[derive(Default)]
+pub struct Known {
+    /// Those in force.
+    pub present: Option<Credentials>,
+    /// Those that imports have replaced.
+    pub former: Vec<Credentials>,
 }
 
 /// How the password in a record relates to that of the user here.
@@ -28,6 +44,8 @@ pub struct Outline {
 enum Password {
     Same,
     Other,
+    /// An import has replaced it.
+    Former,
     /// Only the cluster has one, so the record stands for leftover files or a separate database of archives, and not for the account.
     OnlyHere,
 }
@@ -37,13 +55,17 @@ impl Outline {
     /// record has no place in a merge. `matches` checks a password in plain text.
     pub fn of(
         record: &mut Record,
-        present: Option<&Credentials>,
+        known: &Known,
         matches: impl Fn(&Credentials, &str) -> bool,
     ) -> Option<Self> {
-        let mut password = Password::Same;
+        let (mut password, mut name) = (Password::Same, None);
         let topic = match &mut record.data {
             RecordData::User(user) => {
-                password = compare(user, present, matches);
+                password = compare(user, known.present.as_ref(), &matches);
+                let was_used = |it| compare(user, Some(it), &matches) == Password::Same;
+                if password == Password::Other && known.former.iter().any(was_used) {
+                    password = Password::Former;
+                }
                 if password == Password::Same {
                     (user.scram_sha_1, user.scram_sha_256, user.password) = (None, None, None);
                 }
@@ -54,6 +76,7 @@ impl Outline {
             RecordData::Blocked(_) => Topic::Blocked,
             RecordData::Node(node) => {
                 node.items.clear();
+                name = Some(node.name.clone());
                 Topic::Nodes
             }
             _ => return None,
@@ -62,6 +85,7 @@ impl Outline {
             owner: Jid::parse(&record.owner).ok(),
             topic,
             password,
+            node: name,
         })
     }
 
@@ -70,6 +94,21 @@ impl Outline {
     pub fn is_node(&self) -> bool {
         self.topic == Topic::Nodes
     }
+}
+
+/// The indexes of the records of the PEP nodes that a plan holds back.
+#[must_use]
+pub fn unconfirmed_nodes(outlines: &[Outline], owner: &Jid, plan: &Plan) -> Vec<usize> {
+    let mut found = Vec::new();
+    for change in &plan.changes {
+        if change.topic == Topic::Nodes && change.verdict == Verdict::Unconfirmed {
+            let is_meant = |it: &Outline| {
+                it.owner.as_ref() == Some(owner) && it.node.as_ref() == Some(&change.key)
+            };
+            found.extend((0..outlines.len()).filter(|at| is_meant(&outlines[*at])));
+        }
+    }
+    found
 }
 
 fn compare(
@@ -156,6 +195,14 @@ pub fn commands(
                 lists.entry(topic).or_insert((record, empty));
             }
         }
+        // A source that says nothing about the archive of a room has it on.
+        if let Some(record) = lists.get(&Topic::Affiliations).map(|it| it.0)
+            && transfer::room_extras(router, owner) != RoomExtras::default()
+        {
+            let none = List::RoomExtras(RoomExtras::default());
+            lists.entry(Topic::Archives).or_insert((record, none));
+        }
+
         for (topic, (record, list)) in lists {
             let is_kept = request.keep.iter().any(|it| it == topic.name());
             let merge = origins::Merge {
@@ -164,7 +211,15 @@ pub fn commands(
                 removes: !is_kept && !incomplete.contains(&jid) && !failed.contains(&(&jid, topic)),
                 list,
             };
-            let command = Command::Merge(merge.into());
+            let details = Details {
+                keeps_withdrawn: request.keep_withdrawn,
+                is_former_password: outlines[record].password == Password::Former,
+                written: request.written.map(|it| it.unix_ms()),
+            };
+            let command = match router.level() >= Level::WITHDRAWN_ACCESS {
+                true => Command::MergeWith(merge.into(), details.into()),
+                false => Command::Merge(merge.into()),
+            };
             if router::Command::from(command.clone()).encode().len() <= COMMAND_BYTES {
                 commands.push((record, command));
             } else {
@@ -189,11 +244,19 @@ fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
     for (record, command) in steps {
         let (owner, topic, list) = match command {
             transfer::Command::User(owner, user) => {
-                let is_other = outlines[record].password == Password::Other;
+                let is_other = matches!(
+                    outlines[record].password,
+                    Password::Other | Password::Former
+                );
                 (owner, Topic::Accounts, List::Account(*user, is_other))
             }
             transfer::Command::Add(owner, part) => match part {
                 Part::Room(it) => (owner, Topic::Affiliations, List::Room(it)),
+                Part::RoomWith(it, extras) => {
+                    let lists = all.entry(owner.clone()).or_default();
+                    lists.insert(Topic::Archives, (record, List::RoomExtras(extras)));
+                    (owner, Topic::Affiliations, List::Room(it))
+                }
                 Part::Groups(it) => (owner, Topic::Groups, List::Groups(it)),
                 Part::Contacts(it) => (owner, Topic::Contacts, List::Contacts(it)),
                 Part::Blocked(it) => (owner, Topic::Blocked, List::Blocked(it)),
@@ -213,157 +276,4 @@ fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
     let mut all = Vec::from_iter(all);
     all.sort_by_key(|(_, lists)| lists.values().map(|it| it.0).min());
     all
-}
-
-/// Adds the plan of a command to a result. If the command has failed, `remaining` is its plan afterwards; otherwise it is empty.
-pub fn report(owner: &Jid, plan: Plan, remaining: &Plan, done: &mut Merged) {
-    // A plan cannot compare passwords, so it has a new password also after that was set.
-    let failed: BTreeSet<_> = (remaining.changes.iter())
-        .filter(|it| it.verdict == Verdict::Follows && it.topic != Topic::Passwords)
-        .map(|it| (it.topic, it.key.as_str()))
-        .collect();
-    for (topic, size) in plan.sizes {
-        *done.entries.entry(topic.name().to_owned()).or_default() += size as u64;
-    }
-    for change in plan.changes {
-        if failed.contains(&(change.topic, change.key.as_str())) {
-            if change.affects_rights {
-                let name = name(owner, &change);
-                add(done, "failed_changes", MergeOutcome::Kept, name);
-            }
-            continue;
-        }
-        let outcome = match change.verdict {
-            Verdict::Follows if change.source.is_some() => MergeOutcome::Updated,
-            Verdict::Follows => MergeOutcome::Removed,
-            Verdict::Withheld | Verdict::Stays if !change.affects_rights => continue,
-            Verdict::Withheld => MergeOutcome::Withheld,
-            Verdict::Stays => MergeOutcome::Kept,
-        };
-        add(done, change.topic.name(), outcome, name(owner, &change));
-    }
-}
-
-/// Handles the users whose names were freed here since an earlier import of the source. If a name belongs to somebody else now, its steps
-/// are dropped. Returns the other users, who must be disabled once they are added.
-pub fn take_freed(
-    router: &Router,
-    request: &Merge,
-    steps: &mut Vec<Step>,
-    done: &mut Merged,
-) -> Vec<(usize, Jid)> {
-    let (mut removed, mut reused) = (Vec::new(), BTreeSet::new());
-    for (record, command) in steps.iter().filter(|_| !request.follows.is_empty()) {
-        if let transfer::Command::User(user, _) = command
-            && user
-                .entity()
-                .is_some_and(|it| origins::is_freed(router, it))
-        {
-            let topic = if router.user(user.as_str()).is_some() {
-                reused.insert(user.clone());
-                done.reused.push(*record);
-                "reused_names"
-            } else {
-                removed.push((*record, user.clone()));
-                "removed_users"
-            };
-            add(done, topic, MergeOutcome::Kept, user.to_string());
-        }
-    }
-    steps.retain(|(_, command)| {
-        let (transfer::Command::User(owner, _)
-        | transfer::Command::Add(owner, _)
-        | transfer::Command::Archive(owner, ..)) = command;
-        !reused.contains(owner)
-    });
-    removed
-}
-
-/// Removes the new contacts and affiliations that the source has for a former user whose name belongs to somebody else now. Bans stay.
-pub fn spare_reused(router: &Router, command: &mut Command, done: &mut Merged) {
-    let Command::Merge(merge) = &*command else {
-        return;
-    };
-    let is_reused = |jid: &&String| {
-        BareJid::of(jid)
-            .is_some_and(|it| origins::is_freed(router, it) && router.user(it.as_str()).is_some())
-    };
-    let mut reused: BTreeSet<String> = match &merge.list {
-        List::Contacts(all) => all
-            .iter()
-            .map(|it| &it.0)
-            .filter(is_reused)
-            .cloned()
-            .collect(),
-        List::Room(room) => {
-            let all = room.affiliations.iter();
-            let granted = all.filter(|it| *it.1 >= Affiliation::Member);
-            granted.map(|it| it.0).filter(is_reused).cloned().collect()
-        }
-        _ => return,
-    };
-    if reused.is_empty() {
-        return;
-    }
-    // An entry that exists here is compared as usual, because its absence from the list would remove it.
-    let owner = merge.owner.entity();
-    if owner.is_some_and(|it| transfer::progress(router, it).is_ok()) {
-        let mut changes = origins::plan(router, command).changes;
-        changes.retain(|it| {
-            matches!(it.topic, Topic::Contacts | Topic::Affiliations) && it.here.is_none()
-        });
-        reused.retain(|jid| changes.iter().any(|it| it.key == *jid));
-    }
-    let Command::Merge(merge) = command else {
-        return;
-    };
-    match &mut merge.list {
-        List::Contacts(all) => all.retain(|it| !reused.contains(&it.0)),
-        List::Room(room) => {
-            room.affiliations.retain(|jid, _| !reused.contains(jid));
-            room.nicks.retain(|jid, _| !reused.contains(jid));
-        }
-        _ => {}
-    }
-    for jid in reused {
-        let name = format!("{}: {jid}", merge.owner);
-        add(done, "reused_rights", MergeOutcome::Kept, name);
-    }
-}
-
-fn add(done: &mut Merged, topic: &str, outcome: MergeOutcome, name: String) {
-    let all = &mut done.differences;
-    let found = all
-        .iter()
-        .position(|it| it.topic == topic && it.outcome == outcome);
-    let at = found.unwrap_or_else(|| {
-        all.push(Differences {
-            topic: topic.to_owned(),
-            outcome,
-            count: 0,
-            names: Vec::new(),
-        });
-        all.len() - 1
-    });
-    all[at].count += 1;
-    if all[at].names.len() < MAX_NAMES {
-        all[at].names.push(name);
-    }
-}
-
-/// Such as `hall@conference.example.test: bob@example.test (cluster: member, source: outcast)`.
-fn name(owner: &Jid, change: &Change) -> String {
-    let absent = if change.topic == Topic::Accounts {
-        "enabled"
-    } else {
-        "absent"
-    };
-    let [here, source] = [change.here, change.source].map(|it| it.unwrap_or(absent));
-    let separator = if change.key.is_empty() { "" } else { ": " };
-    let name = format!("{owner}{separator}{}", change.key);
-    if here == source || here.is_empty() || source.is_empty() {
-        name
-    } else {
-        format!("{name} (cluster: {here}, source: {source})")
-    }
 }

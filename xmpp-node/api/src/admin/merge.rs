@@ -33,6 +33,19 @@ pub struct Merge {
     pub keep: Vec<String>,
     /// Whether to report the changes without making them.
     pub dry_run: bool,
+    /// Whether to omit the changes that would give access back, and report them as `unconfirmed`. Requires level 7.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keep_withdrawn: bool,
+    /// When the export was written. All that an export grants counts as given back if a newer one was imported before.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub written: Option<crate::time::Timestamp>,
+    /// The users that were removed in the cluster and that this import adds again, which a dry run lists in `removed_users`. If it is
+    /// given, the names of all other removed users get no rights.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub returning: Option<std::collections::BTreeSet<String>>,
 }
 
 /// The result of a [`Merge`].
@@ -47,15 +60,26 @@ pub struct Merged {
     pub reused: Vec<usize>,
     /// The number of entries that these users and rooms had, by topic.
     pub entries: BTreeMap<String, u64>,
+    /// The record indexes of the users and rooms that were not added, and of the PEP nodes that were not changed, because of
+    /// `keep_withdrawn`. Send no further records of them.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<usize>,
+    /// The members and subscribers of PEP nodes whose names now belong to others or to nobody. Omit them from further records.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reused_readers: Vec<String>,
 }
 
 /// The entries of one topic that differed from the source and have the same outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Differences {
     /// `users`, `accounts`, `passwords`, `shared_groups`, `contacts`, `blocked_addresses`, `pep_nodes`, `rooms`, `room_settings`,
-    /// `affiliations` or `reserved_nicknames`; or `removed_users` and `reused_names` for names that were freed in the cluster.
+    /// `room_archives`, `affiliations`, `ban_reasons` or `reserved_nicknames`;
+    /// or `removed_users` and `reused_names` for names that were freed in the cluster.
     /// `reused_rights` has the contacts and affiliations that were not given to the new user of such a name, and `failed_changes` the
-    /// changes that the cluster has refused.
+    /// changes that the cluster has refused. `locked_users` has the changed users who stay disabled by their directory.
+    /// `vacant_rights` and `confusable_rights` are like `reused_rights`, for names that nobody has now or can have.
     pub topic: String,
     /// What became of the entries.
     pub outcome: MergeOutcome,
@@ -77,6 +101,9 @@ pub enum MergeOutcome {
     Withheld,
     /// It stays, because it was changed in the cluster or has another origin. Reported only if it affects rights or visibility.
     Kept,
+    /// It was not changed because of `keep_withdrawn`.
+    #[cfg(feature = "v0_5")]
+    Unconfirmed,
 }
 
 /// A user or a room that came from an import.

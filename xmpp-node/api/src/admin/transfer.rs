@@ -156,6 +156,10 @@ pub struct RoomData {
     pub subject: String,
     /// The nickname of the occupant who set the subject, if known.
     pub subject_by: String,
+    /// The reasons of bans by bare address. Other bans keep theirs. Requires level 7.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ban_reasons: Option<BTreeMap<String, String>>,
 }
 
 /// A roster item, a subscription request, or both (RFC 6121, 2.1.2).

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use xmpp_core::modules::muc::ROOMS;
 use xmpp_core::modules::shared_roster::MEMBERS;
+use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Names, Notes, Source};
 use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{
@@ -19,7 +20,9 @@ use xmpp_node_api::admin::transfer::{
 use xmpp_node_api::admin::{AffiliationName, call};
 use xmpp_node_client::admin::AdminClient;
 
+use super::renames::Spellings;
 use super::report::{Totals, kind_of};
+use super::skipped::{Skipped, remove_room_extras};
 use crate::Failure;
 
 /// A batch is sent once it has so many bytes.
@@ -50,6 +53,7 @@ pub(super) enum Pass {
 #[derive(Clone)]
 pub(super) struct Job {
     pub(super) pass: Pass,
+    pub(super) level: Level,
     /// The fields that all merges share; `None` if the cluster cannot merge.
     pub(super) merge: Option<Merge>,
     /// The domains of the cluster and of the source.
@@ -83,7 +87,7 @@ pub(super) async fn send(
     );
     let (read, dry_run) = (Arc::clone(source), job.pass != Pass::Import);
     let making = spawn_blocking(move || maker.run(&read));
-    let mut reused = BTreeSet::new();
+    let mut skipped = Skipped::default();
     while let Some(Batch {
         rights,
         mut incomplete,
@@ -111,11 +115,7 @@ pub(super) async fn send(
             };
             let request = call::MergeImport(merge.into());
             let answer = *super::call(client, &request).await?;
-            let skipped = answer
-                .reused
-                .iter()
-                .filter_map(|it| request.0.records.get(*it));
-            reused.extend(skipped.map(|it| it.owner.clone()));
+            skipped.add(&request.0.records, &answer);
             // The differences say precisely what users in use have kept.
             let kept = Vec::new();
             add(
@@ -134,7 +134,7 @@ pub(super) async fn send(
                 totals.removals.entry(topic).or_default().1 += entries;
             }
         }
-        content.retain(|it| !reused.contains(&it.owner));
+        skipped.remove_from(&mut content);
         if !content.is_empty() {
             let request = call::Import(
                 Import {
@@ -193,9 +193,13 @@ impl Maker {
 
     fn run(mut self, source: &Source) -> Result<Totals, xmpp_migrate::Error> {
         let domains = source.domains();
+        let mut spellings = Spellings::default();
         let remarks = source.records(&mut |record| {
             report_domain_rights(&record, &domains, &mut self.totals.remarks.differences);
             super::renames::report_invalid(&record, &mut self.totals.remarks.differences);
+            if self.job.pass == Pass::Check && self.job.level >= Level::CONFUSABLE_NAMES {
+                spellings.report_confusable(&record, &mut self.totals.remarks.differences);
+            }
             self.take(record);
             !self.sender.is_closed()
         })?;
@@ -215,8 +219,11 @@ impl Maker {
         Ok(totals)
     }
 
-    fn take(&mut self, record: Record) {
+    fn take(&mut self, mut record: Record) {
         let (pass, left_out) = (self.job.pass, &mut self.totals.remarks.left_out);
+        if self.job.level < Level::ROOM_ARCHIVE_SWITCH {
+            remove_room_extras(&mut record, left_out);
+        }
         self.totals.found.count(&record.data);
         self.totals
             .other_servers
@@ -309,6 +316,7 @@ fn rules_of(record: &Record) -> Option<Record> {
         config: node.config.clone(),
         members: node.members.clone(),
         outcasts: node.outcasts.clone(),
+        subscribers: node.subscribers.clone(),
         ..PepNode::default()
     };
     Some(Record {

@@ -11,6 +11,7 @@ use clap::Args;
 use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::sizing::Size;
+use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Options, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
 use xmpp_node_api::status::SizeStatus;
@@ -18,12 +19,10 @@ use xmpp_node_client::admin::AdminClient;
 
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;
-use super::report::{
-    ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, doubts_text, steps_text,
-};
-use super::with_progress;
+use super::report::{ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, steps_text};
+use super::{access, with_progress};
 use crate::managed;
-use crate::{Answer, Failure, Output, confirm, prompt};
+use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArguments {
@@ -46,8 +45,9 @@ pub(crate) struct ImportArguments {
     #[arg(long)]
     force: bool,
     /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts that it had in an
-    /// earlier import.
-    #[arg(long, conflicts_with = "keep_missing")]
+    /// earlier import. Also confirm changes that give access back, such as lifting a ban, enabling a user or restoring
+    /// a replaced password.
+    #[arg(long)]
     yes: bool,
     /// Keep the users, rooms, contacts, blocked addresses, shared groups and PEP nodes that the source had in an earlier
     /// import and now lacks. Use this for a partial export.
@@ -69,7 +69,8 @@ impl ImportArguments {
         output: Output,
     ) -> Result<Answer, Failure> {
         // A node that cannot be reached is told before a long read.
-        let size = client.status().await?.size;
+        let status = client.status().await?;
+        let (size, level) = (status.size, Level(status.level.map_or(0, |it| it.current)));
         let source = Arc::new(self.read(output).await?);
         let (formats, domains) = (source.formats().clone(), source.domains());
         let mut steps = missing_domains(client, &domains).await?;
@@ -85,10 +86,14 @@ impl ImportArguments {
             if self.keep_missing {
                 previous.keep_missing();
             }
+            if level >= Level::WITHDRAWN_ACCESS {
+                previous.guard_access(&source, self.yes);
+            }
             previous.retire(client, true, &mut totals).await?;
         }
         let job = Job {
             pass,
+            level,
             merge: previous.as_ref().map(|it| it.request.clone()),
             reachable: reachable_domains(client, &domains).await?,
         };
@@ -124,7 +129,10 @@ impl ImportArguments {
                 )));
             }
             if let Some(previous) = &mut previous {
-                confirm_removals(previous, &mut report)?;
+                access::confirm_changes(previous, &mut report)?;
+                if level >= Level::WITHDRAWN_ACCESS {
+                    previous.name_returning(&report.totals);
+                }
             }
             import(client, &source, (job, previous), &mut report, output).await;
         }
@@ -180,20 +188,6 @@ impl ImportArguments {
     }
 }
 
-/// Asks at a terminal about the doubtful removals. A script imports without them.
-fn confirm_removals(previous: &mut Previous, report: &mut Report) -> Result<(), Failure> {
-    if report.unconfirmed.is_empty() {
-        return Ok(());
-    }
-    if !confirm::is_interactive() {
-        previous.withhold_doubtful(&report.totals);
-        return Ok(());
-    }
-    let doubts = doubts_text(&std::mem::take(&mut report.unconfirmed));
-    let warning = format!("{doubts}. To import without removing anything, use --keep-missing");
-    prompt::confirmed(&warning, "remove", "--yes")
-}
-
 /// Imports, and lets the report say what has become of it.
 async fn import(
     client: &AdminClient,
@@ -222,6 +216,7 @@ async fn import(
         batches::send(client, source, &job, &mut totals, &done).await
     };
     let imported = with_progress(output, &done, line, work).await;
+    access::warn_of_disabled(&totals);
     match imported {
         // After a request was repeated, the node no longer takes its users for new.
         Ok(()) => {

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_migrate::{Names, Notes, Source};
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, MergeOutcome};
-use xmpp_node_api::admin::transfer::{Record, RecordData};
+use xmpp_node_api::admin::transfer::{MAX_IMPORT_BYTES, Record, RecordData};
 use xmpp_node_api::admin::{ErrorCode, Search, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::{AdminClient, ClientError};
@@ -169,6 +169,26 @@ impl Previous {
         self.missing.clear();
         self.unknown.0.clear();
         self.request.keep = LISTS.map(str::to_owned).into();
+    }
+
+    /// Makes the import give no access back, unless that `is_confirmed`.
+    pub(super) fn guard_access(&mut self, source: &Source, is_confirmed: bool) {
+        // A file from the future must not make all later exports look outdated.
+        let age = source.written().and_then(|it| it.elapsed().ok());
+        let written = age.map(|it| {
+            Timestamp::now()
+                .unix_ms()
+                .saturating_sub(it.as_millis() as u64)
+        });
+
+        self.request.written = written.map(Timestamp::from_unix_ms);
+        self.request.keep_withdrawn = !is_confirmed;
+    }
+
+    /// Tells the node which removed users the source has, as far as they fit into each request.
+    pub(super) fn name_returning(&mut self, dry_run: &Totals) {
+        let bytes: usize = dry_run.returning.iter().map(String::len).sum();
+        self.request.returning = (bytes <= MAX_IMPORT_BYTES / 8).then(|| dry_run.returning.clone());
     }
 
     /// The removals of a dry run that suggest an incomplete source, each as a part of a sentence.

@@ -1,8 +1,8 @@
 //! The option `--rename` of an import, and the names that need it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{Jid, changed_by_nodeprep};
 use xmpp_migrate::Names;
 use xmpp_node_api::admin::transfer::{Record, RecordData};
 
@@ -10,6 +10,9 @@ use crate::Failure;
 
 const INVALID: &str = "users and rooms that are skipped because their names are not valid (RFC 7622): import each with \
      `--rename 'OLD@DOMAIN=NEW'`";
+
+const CONFUSABLE: &str = "users and rooms that cannot be added, because apps cannot tell their names from another one in the \
+     source (nodeprep): import each with `--rename 'OLD@DOMAIN=NEW'`";
 
 /// The new bare address by the old one, for [`xmpp_migrate::Options::renames`].
 pub(super) fn parse(options: &[String]) -> Result<BTreeMap<String, String>, Failure> {
@@ -46,6 +49,24 @@ pub(super) fn report_invalid(record: &Record, differences: &mut Names) {
         && Jid::localpart(name).is_err()
     {
         differences.add(INVALID, &record.owner);
+    }
+}
+
+/// The addresses of a source as apps spell them. A node cannot compare them in a dry run, which adds nobody.
+#[derive(Default)]
+pub(super) struct Spellings(HashSet<String>);
+
+impl Spellings {
+    pub(super) fn report_confusable(&mut self, record: &Record, differences: &mut Names) {
+        if matches!(record.data, RecordData::User(_) | RecordData::Room(_))
+            && let Ok(owner) = Jid::parse(&record.owner)
+            && let Some(name) = owner.local()
+        {
+            let name = changed_by_nodeprep(name).unwrap_or_else(|| name.to_owned());
+            if !self.0.insert(format!("{name}@{}", owner.domain())) {
+                differences.add(CONFUSABLE, &record.owner);
+            }
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use xmpp_migrate::{DomainKind, Named, Names, Notes, Remarks};
 use xmpp_node_api::admin::merge::{Differences, MergeOutcome};
 use xmpp_node_api::admin::transfer::RecordData;
 
+use super::access::DOUBT;
 use super::other_servers::OtherServers;
 use super::wording::shown;
 use crate::terminal::inline;
@@ -30,7 +31,7 @@ pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
 }
 
 /// The most names of one kind of change in the text. JSON has more.
-const SHOWN_CHANGES: usize = 20;
+pub(super) const SHOWN_CHANGES: usize = 20;
 
 pub(super) const VCARDS: &str = "vCards";
 pub(super) const ITEMS: &str = "items of PEP";
@@ -74,6 +75,15 @@ pub(super) struct Totals {
     pub(super) remarks: Remarks,
     /// What follows the source in the users and rooms of an earlier import.
     pub(super) changes: Names,
+    /// The changes that give access back and need `--yes`, by topic. They are differences too.
+    #[serde(skip)]
+    pub(super) unconfirmed_access: Names,
+    /// The existing users whom the import disables, by the reason.
+    #[serde(skip)]
+    pub(super) disabled: Names,
+    /// The users who were removed here, and whom the import adds again.
+    #[serde(skip)]
+    pub(super) returning: BTreeSet<String>,
     pub(super) other_servers: OtherServers,
     /// The number of removed entries, and that of all entries, by topic.
     #[serde(skip)]
@@ -86,13 +96,17 @@ pub(super) struct Totals {
 impl Totals {
     // The texts are JSON keys of the report, so they must not be reworded after a release.
     pub(super) fn add_differences(&mut self, found: Differences) {
+        self.add_access(&found);
+
         let (topic, count) = (found.topic.as_str(), found.count);
         if found.outcome == MergeOutcome::Removed {
             self.removals.entry(topic.to_owned()).or_default().0 += count;
         }
         let subject = match topic {
-            "removed_users" | "reused_names" => "users".to_owned(),
-            "reused_rights" => "contacts and affiliations".to_owned(),
+            "removed_users" | "reused_names" | "locked_users" => "users".to_owned(),
+            "reused_rights" | "vacant_rights" | "confusable_rights" => {
+                "contacts and affiliations".to_owned()
+            }
             "failed_changes" => "entries".to_owned(),
             _ => topic_text(topic),
         };
@@ -109,15 +123,33 @@ impl Totals {
                 &mut self.remarks.differences,
                 "skipped, because they belong to a former user whose name somebody else has now",
             ),
+            (_, "vacant_rights") => (
+                &mut self.remarks.differences,
+                "skipped, because they belong to a user who was removed or renamed in this cluster",
+            ),
+            (_, "confusable_rights") => (
+                &mut self.remarks.differences,
+                "skipped, because apps cannot tell the name of their user from another one: use --rename",
+            ),
             (_, "failed_changes") => (
                 &mut self.remarks.differences,
                 "not updated, because the cluster has refused the change: fix the cause of the skipped data, and import again",
             ),
-            (MergeOutcome::Updated, "accounts") => {
+            (_, "locked_users") => (
+                &mut self.changes,
+                "still disabled by their directory, whatever the source says",
+            ),
+            (MergeOutcome::Unconfirmed, _) => (
+                &mut self.remarks.differences,
+                "left as they are, because the change gives access back or comes from an outdated export: confirm with --yes",
+            ),
+            (MergeOutcome::Updated, "accounts" | "room_archives") => {
                 (&mut self.changes, "disabled, as in the source")
             }
             (MergeOutcome::Updated, _) => (&mut self.changes, "updated from the source"),
-            (MergeOutcome::Removed, "accounts") => (&mut self.changes, "enabled, as in the source"),
+            (MergeOutcome::Removed, "accounts" | "room_archives") => {
+                (&mut self.changes, "enabled, as in the source")
+            }
             (MergeOutcome::Removed, "users") => (
                 &mut self.changes,
                 "disabled, because the source no longer has them",
@@ -145,6 +177,28 @@ impl Totals {
             ),
         };
         let (text, names) = (format!("{subject} {what}"), found.names);
+        list.extend(&Names([(text, Named { count, names })].into()));
+    }
+
+    fn add_access(&mut self, found: &Differences) {
+        if found.topic == "removed_users" {
+            self.returning.extend(found.names.iter().cloned());
+        }
+
+        let (list, text) = match (found.outcome, found.topic.as_str()) {
+            (MergeOutcome::Unconfirmed, topic) => (&mut self.unconfirmed_access, topic_text(topic)),
+            (MergeOutcome::Removed, "users") => (
+                &mut self.disabled,
+                "the source no longer has them".to_owned(),
+            ),
+            (MergeOutcome::Updated, "accounts") => (
+                &mut self.disabled,
+                "they are disabled in the source".to_owned(),
+            ),
+            _ => return,
+        };
+
+        let (count, names) = (found.count, found.names.clone());
         list.extend(&Names([(text, Named { count, names })].into()));
     }
 }
@@ -207,6 +261,9 @@ impl Report {
                 inline(&doubts_text(&self.unconfirmed))
             );
         }
+        if !totals.unconfirmed_access.0.is_empty() {
+            text += &format!("\n{DOUBT}. If it is the current export, add --yes.\n");
+        }
         if self.dry_run && totals.user_space.is_some() {
             let needs = totals
                 .budgets
@@ -256,7 +313,7 @@ pub(super) fn doubts_text(doubts: &[String]) -> String {
 }
 
 /// Lists the `most` first names of each text.
-fn named_section(title: &str, all: &Names, most: usize) -> String {
+pub(super) fn named_section(title: &str, all: &Names, most: usize) -> String {
     let mut lines = Vec::new();
     for (text, Named { count, names }) in &all.0 {
         lines.push(format!("{count:>10}  {}:", inline(&shown(text))));

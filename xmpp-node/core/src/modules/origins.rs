@@ -11,30 +11,38 @@
 //! |---|---|
 //! | `baseline` | the fingerprints, and the three-way comparison |
 //! | `entries` | the lists of users and rooms as comparable entries |
+//! | `rights` | what each entry grants and denies |
+//! | `history` | what imports have withdrawn, and which changes would give it back |
 //! | `plan` | what a command would change; nodes report it |
 //! | `merge` | makes these changes |
 //!
-//! Bound: eight bytes for each imported contact, blocked address, PEP node, setting and affiliation. Only administrators add them.
+//! Bound: eight bytes for each imported contact, blocked address, PEP node, setting and affiliation, and for each right that an
+//! import has withdrawn. Only administrators add them.
 
 mod baseline;
 mod entries;
+mod history;
 mod merge;
 mod plan;
+mod rights;
 
 use serde::{Deserialize, Serialize};
 
 use self::baseline::Baseline;
 pub use self::baseline::{Change, Topic, Verdict};
+use self::history::{History, Sources};
+pub use self::history::{former_passwords, is_outdated, would_return};
 pub use self::plan::{Plan, plan};
-use super::muc::{self, RoomEvent};
+use super::accounts::DisabledBy;
+use super::muc::{self, RoomEvent, RoomExtras};
 use super::shared_roster::Membership;
 use super::transfer::{self, Contact, NewUser, PepNode, RoomData};
 use super::{accounts, erasure, incarnation};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Message, MessageId, Module, Stored};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router, Shared,
-    checksum,
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router,
+    Shared, checksum,
 };
 
 #[derive(Clone, Copy)]
@@ -49,6 +57,8 @@ pub enum Command {
     Merge(Box<Merge>),
     /// Disables a user or destroys a room that its source no longer has, unless it was changed here.
     Retire(Jid),
+    /// The same as [`Self::Merge`], with what is needed to give no access back.
+    MergeWith(Box<Merge>, Box<Details>),
 }
 
 impl Command {
@@ -56,7 +66,7 @@ impl Command {
     #[must_use]
     pub fn owner(&self) -> &Jid {
         match self {
-            Self::Merge(merge) => &merge.owner,
+            Self::Merge(merge) | Self::MergeWith(merge, _) => &merge.owner,
             Self::Retire(owner) => owner,
         }
     }
@@ -75,6 +85,17 @@ pub struct Merge {
     pub list: List,
 }
 
+/// What a node knows about a [`Merge`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Details {
+    /// Whether an entry stays if following the source would give access back.
+    pub keeps_withdrawn: bool,
+    /// Whether the password in the list is one of the [`former_passwords`].
+    pub is_former_password: bool,
+    /// When the export was written, in milliseconds since 1970.
+    pub written: Option<u64>,
+}
+
 /// The rights and settings of a user or a room, in parts that can fail separately.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum List {
@@ -90,6 +111,8 @@ pub enum List {
     Blocked(Vec<String>),
     /// PEP nodes, of which only the access rules are used.
     Nodes(Vec<PepNode>),
+    /// The archive switch, which is on unless it is given, and the ban reasons of a room.
+    RoomExtras(RoomExtras),
 }
 
 /// Where a user or a room has come from.
@@ -99,6 +122,7 @@ pub(crate) struct Origin {
     /// Whether the user has got its password or its name here, or somebody may have written in the room.
     is_local: bool,
     baseline: Shared<Baseline>,
+    history: Added<{ Level::WITHDRAWN_ACCESS.0 }, History>,
 }
 
 impl ChecksumInput for Origin {
@@ -106,6 +130,7 @@ impl ChecksumInput for Origin {
         self.source.feed(hasher);
         hasher.number(u64::from(self.is_local));
         hasher.number(self.baseline.checksum());
+        self.history.feed(hasher);
     }
 }
 
@@ -113,9 +138,12 @@ impl ChecksumInput for Origin {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OfUser(Option<Shared<Origin>>);
 
-/// The origins of rooms.
+/// The origins of rooms, and what is known of each source.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct OfRooms(Shared<ChecksummedMap<String, Origin>>);
+pub(crate) struct OfRooms(
+    Shared<ChecksummedMap<String, Origin>>,
+    Added<{ Level::WITHDRAWN_ACCESS.0 }, Sources>,
+);
 
 impl Stored for OfUser {
     fn size(&self) -> u64 {
@@ -133,7 +161,7 @@ impl Stored for OfRooms {
     }
 
     fn checksum(&self) -> u64 {
-        self.0.checksum()
+        self.0.checksum() ^ self.1.checksum()
     }
 }
 
@@ -168,19 +196,25 @@ impl Module for Origins {
         match event {
             Event::PasswordChanged(user) => set_local(cx, user),
             Event::Room(room, RoomEvent::Ended) if cx.state(THIS).0.contains_key(room.as_str()) => {
+                history::room_ended(cx, room);
                 cx.change_state(THIS, |it| it.0.to_mut().remove(room.as_str()));
             }
             _ => {}
         }
     }
 
-    fn user_renamed(cx: &mut Effects<'_>, _: BareJid<'_>, new: BareJid<'_>) {
+    fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
+        history::user_renamed(cx, old, new);
         set_local(cx, new);
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
-            Command::Merge(merge) => merge::merge(cx, &merge),
+            Command::Merge(merge) => merge::merge(cx, &merge, Details::default()),
+            Command::MergeWith(..) if cx.level() < Level::WITHDRAWN_ACCESS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::MergeWith(merge, details) => merge::merge(cx, &merge, *details),
             Command::Retire(owner) => merge::retire(cx, &owner),
         }
     }
@@ -208,7 +242,7 @@ pub fn is_unrecorded(router: &Router, owner: BareJid<'_>) -> bool {
 #[must_use]
 pub fn is_freed(router: &Router, user: BareJid<'_>) -> bool {
     incarnation::was_removed(router, user.as_str())
-        && origin(router, user).is_none()
+        && origin(router, user).is_none_or(|it| it.history.is_renamed_to(user))
         && !is_unrecorded(router, user)
 }
 
@@ -225,8 +259,12 @@ pub fn has_imported_password(router: &Router, user: BareJid<'_>) -> bool {
 
 /// Whether an administrator or an import has disabled a user.
 fn is_disabled(router: &Router, user: BareJid<'_>) -> bool {
-    let account = accounts::account(router, user.as_str());
-    account.is_some_and(|it| it.disabled == Some(accounts::DisabledBy::Administrator))
+    is_disabled_by(router, user, DisabledBy::Administrator)
+        || is_disabled_by(router, user, DisabledBy::Import)
+}
+
+fn is_disabled_by(router: &Router, user: BareJid<'_>, by: DisabledBy) -> bool {
+    accounts::account(router, user.as_str()).is_some_and(|it| it.is_disabled_by(by))
 }
 
 fn is_being_erased(router: &Router, user: BareJid<'_>) -> bool {
@@ -252,6 +290,10 @@ fn put_origin(cx: &mut Effects<'_>, owner: BareJid<'_>, new: Origin) {
 fn set_local(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     if let Some(mut origin) = origin(cx, owner).filter(|it| !it.is_local).cloned() {
         origin.is_local = true;
+        // No import replaces the password any more.
+        if let Some(history) = origin.history.get_mut(cx.level()) {
+            history.forget_passwords();
+        }
         put_origin(cx, owner, origin);
     }
 }

@@ -8,12 +8,14 @@
 //! idempotent, so an interrupted import needs no checkpoint.
 
 mod part;
+mod rules;
 mod stored;
 mod waiting;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::part::Part;
+pub use self::rules::{node_rules, room_extras};
 pub use self::stored::{StoredRows, drop_waiting, stored};
 use self::waiting::add_waiting;
 pub use super::archive::transfer::Message;
@@ -223,7 +225,7 @@ pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
 pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<Vec<Part<Text>>> {
     let mut waiting = None;
     let mut parts = match muc::transfer::export(router, owner) {
-        Some(room) => vec![Part::Room(room.into())],
+        Some(room) => vec![Part::of_room(room, room_extras(router, owner))],
         None => {
             let user = router.account(owner).filter(|it| !it.is_temporary())?;
             let stored = rows.of(user.offline_backlog().query());
@@ -295,7 +297,7 @@ pub(super) fn add_user(
         accounts::set_lacking(cx, user, new.lacks);
     }
     if new.is_disabled {
-        accounts::disable(cx, user, accounts::DisabledBy::Administrator);
+        accounts::disable(cx, user, accounts::DisabledBy::Import);
     }
     set_untouched(cx, user);
     Ok(())
@@ -344,7 +346,9 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
             archive::transfer::import_preferences(cx, user, &element(text)?, replaces).map_err(full)
         }
         Part::Waiting(messages) => add_waiting(cx, user, &messages),
-        Part::Room(_) | Part::Vcard(_) | Part::Node(_) => Err(ConfigureError::Unknown),
+        Part::Room(_) | Part::RoomWith(..) | Part::Vcard(_) | Part::Node(_) => {
+            Err(ConfigureError::Unknown)
+        }
     }
 }
 
@@ -361,8 +365,13 @@ pub(super) fn add_to_room(
             });
             Ok(())
         }
+        (Err(ConfigureError::Unknown), Part::RoomWith(new, extras)) => {
+            add_to_room(cx, room, Part::Room(new))?;
+            muc::set_extras(cx, room, &extras);
+            Ok(())
+        }
         (Err(error), _) => Err(error),
-        (Ok(_), Part::Room(_)) => Ok(()),
+        (Ok(_), Part::Room(_) | Part::RoomWith(..)) => Ok(()),
         (Ok(_), Part::Vcard(text)) if pep::is_on(cx) => pep::transfer::import_room_vcard(
             cx,
             room,

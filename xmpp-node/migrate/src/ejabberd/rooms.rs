@@ -13,7 +13,7 @@ const MUTED: &str = "muted users who can speak again, because rooms do not store
 const GRANTED: &str = "users who lose voice or the moderator role, because rooms do not store roles: make them members or admins";
 
 /// The options that are taken, and those that mean nothing to people.
-const KNOWN: [&str; 25] = [
+const KNOWN: [&str; 26] = [
     "affiliations",
     "allow_change_subj",
     "allow_private_messages",
@@ -23,6 +23,7 @@ const KNOWN: [&str; 25] = [
     "description",
     "hibernation_time",
     "logging",
+    "mam",
     "max_users",
     "members_by_default",
     "members_only",
@@ -41,14 +42,13 @@ const KNOWN: [&str; 25] = [
     "vcard_xupdate",
 ];
 /// The usual values of other options. All that are not listed are usually empty or false.
-const USUAL: [(&str, &str); 9] = [
+const USUAL: [(&str, &str); 8] = [
     ("allow_private_messages_from_visitors", "anyone"),
     ("allow_query_users", "true"),
     ("allow_visitor_nickchange", "true"),
     ("allow_visitor_status", "true"),
     ("allow_voice_requests", "true"),
     ("lang", "en"),
-    ("mam", "true"),
     ("public_list", "true"),
     ("voice_request_min_interval", "1800"),
 ];
@@ -71,6 +71,11 @@ pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(
             jid(entry.at(0))?,
             entry.at(1).items().first().unwrap_or_else(|| entry.at(1)),
         );
+        let reason = entry.at(1).at(1).lossy();
+        if name.is("outcast") && !reason.is_empty() {
+            let reasons = room.ban_reasons.get_or_insert_default();
+            reasons.insert(jid.clone(), reason);
+        }
         room.affiliations
             .extend(piece::affiliation(name.text()?).map(|it| (jid, it)));
     }
@@ -170,6 +175,7 @@ fn settings(options: &Term) -> Result<RoomSettings, Error> {
         change_subject: flag("allow_change_subj"),
         allow_invites: flag("allow_user_invites"),
         logged: flag("logging"),
+        archived: flag("mam").filter(|is_on| !is_on),
         private_messages,
         broadcast_presence: Some(roles).filter(|it| !it.is_empty()),
     })

@@ -1,16 +1,17 @@
 //! A room as Prosody stores it: its settings in `_data`, and its affiliations beside that.
 
 use xmpp_node_api::admin::transfer::{RecordData, RoomData};
-use xmpp_node_api::admin::{RoleName, RoomSettings, Secret};
+use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings, Secret};
 
 use crate::Error;
 use crate::lua::Value;
 use crate::piece::{self, Collector, NOT_PERSISTENT};
 
 /// The settings that are taken, and those that mean nothing to people.
-const KNOWN: [&str; 20] = [
+const KNOWN: [&str; 21] = [
     "allow_member_invites",
     "allow_pm",
+    "archiving",
     "changesubject",
     "description",
     "hidden",
@@ -57,13 +58,16 @@ pub(super) fn read(owner: &str, stored: &Value, out: &mut Collector) -> Result<(
         for (key, value) in about.fields()? {
             match key {
                 "reserved_nickname" => drop(room.nicks.insert(jid.to_owned(), value.lossy())),
+                "reason" if room.affiliations.get(jid) == Some(&AffiliationName::Outcast) => {
+                    let reasons = room.ban_reasons.get_or_insert_default();
+                    reasons.insert(jid.to_owned(), value.lossy());
+                }
                 _ => out.leave_out(&format!("`{key}` of the members of rooms"), owner),
             }
         }
     }
     for (key, value) in data.fields()? {
         let is_usual = match key {
-            "archiving" => value.is_true(),
             "language" => matches!(value.bytes(), b"" | b"en"),
             _ => KNOWN.contains(&key) || !value.is_true(),
         };
@@ -82,6 +86,11 @@ fn settings(data: &Value) -> Result<RoomSettings, Error> {
         .into_iter()
         .filter(|it| it.1.is_true())
         .filter_map(|it| piece::role(it.0));
+    // Without the key, Prosody's default applies, which is to archive.
+    let is_unarchived = data
+        .fields()?
+        .iter()
+        .any(|it| it.0 == "archiving" && !it.1.is_true());
     Ok(RoomSettings {
         title: Some(data.get("name").lossy()),
         description: Some(data.get("description").lossy()),
@@ -95,6 +104,7 @@ fn settings(data: &Value) -> Result<RoomSettings, Error> {
         change_subject: flag("changesubject"),
         allow_invites: flag("allow_member_invites"),
         logged: flag("logging"),
+        archived: is_unarchived.then_some(false),
         private_messages: piece::role(data.get("allow_pm").text()?),
         broadcast_presence: shown
             .is_true()

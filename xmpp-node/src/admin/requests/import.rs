@@ -34,6 +34,8 @@ const LOOK: Duration = Duration::from_millis(20);
 
 const OTHER_ROOM: &str = "a room of this name exists here and was not created by an import: run \
      `xmpp room destroy` to remove the existing room, then import again";
+const CONFUSABLE: &str = "apps cannot tell this name from that of another user or room \
+     (nodeprep): choose a new name with --rename, and import again";
 
 /// Derives and seals the credentials of imported users.
 struct Passwords {
@@ -202,6 +204,7 @@ impl Node {
                     ));
                 }
                 (Kind::Part(bounds), ConfigureError::Full) => bounds,
+                (_, ConfigureError::Confusable) => CONFUSABLE,
                 (_, ConfigureError::Exists) => OTHER_ROOM,
                 _ => "the user or room that owns this data does not exist in this cluster",
             };
@@ -300,16 +303,26 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
         return false;
     };
     let progress = transfer::progress(router, owner);
+    let is_confusable = || match router.is_local(owner.domain()) {
+        true => router.confusable_user(owner).is_some(),
+        false => router.confusable_room(owner.as_str()).is_some(),
+    };
+    let obstacle = match progress {
+        Err(ConfigureError::Exists) => Some(OTHER_ROOM),
+        Err(_) if is_confusable() => Some(CONFUSABLE),
+        _ => None,
+    };
+    if let Some(reason) = obstacle {
+        done.left_out.push(LeftOut {
+            record: *record,
+            item: None,
+            reason: reason.to_owned(),
+        });
+        return false;
+    }
+
     match command {
-        _ if progress == Err(ConfigureError::Exists) => {
-            done.left_out.push(LeftOut {
-                record: *record,
-                item: None,
-                reason: OTHER_ROOM.to_owned(),
-            });
-            return false;
-        }
-        Command::User(..) | Command::Add(_, Part::Room(_))
+        Command::User(..) | Command::Add(_, Part::Room(_) | Part::RoomWith(..))
             if progress.is_ok() && !transfer::is_untouched(router, owner) =>
         {
             done.kept.push(*record)
@@ -336,7 +349,7 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 // Do not reword: reasons are JSON keys of the import report, and `xmpp` matches the prefixes `only ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
-        Part::Room(_) => {
+        Part::Room(_) | Part::RoomWith(..) => {
             "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }

@@ -33,6 +33,13 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
                     ));
                 }
             }
+            for reason in room.ban_reasons.iter_mut().flat_map(BTreeMap::values_mut) {
+                if shorten(reason, NAME_BYTES) {
+                    skipped(
+                        "a part of a ban reason was skipped: it exceeds 1023 bytes or contains control characters",
+                    );
+                }
+            }
             if !room.subject_by.is_empty() {
                 room.subject_by = resource(&room.subject_by);
             }

@@ -3,7 +3,8 @@
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
 use xmpp_core::modules::transfer::RoomData;
-use xmpp_node_api::admin::{RoomSettings, Secret, transfer as api};
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret, transfer as api};
 
 use super::{Omissions, xml};
 use crate::rooms;
@@ -47,6 +48,30 @@ pub(super) fn convert(
         }
     }
     Ok(room)
+}
+
+/// The archive switch, if it is off, and the reasons of the bans.
+pub(super) fn extras(
+    given: &api::RoomData,
+    level: Level,
+    omissions: &mut Omissions<'_>,
+) -> muc::RoomExtras {
+    let reasons = given.ban_reasons.iter().flatten().filter(|(jid, reason)| {
+        !reason.is_empty() && given.affiliations.get(*jid) == Some(&AffiliationName::Outcast)
+    });
+    let reasons = reasons
+        .filter_map(|(jid, it)| Some((Jid::parse(jid).ok()?.bare_str().to_owned(), it.clone())));
+    let extras = muc::RoomExtras {
+        archived: given.settings.archived.filter(|is_on| !is_on),
+        ban_reasons: reasons.collect(),
+    };
+
+    if level < Level::ROOM_ARCHIVE_SWITCH && extras != muc::RoomExtras::default() {
+        let reason = "only the archive switch and the ban reasons were skipped: they require cluster level 7";
+        omissions.note(None, reason.to_owned());
+        return muc::RoomExtras::default();
+    }
+    extras
 }
 
 /// Owners may use all characters of XML, also the control characters that admin requests refuse. `repair` has checked the other texts.

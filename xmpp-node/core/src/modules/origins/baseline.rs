@@ -1,6 +1,6 @@
 //! The fingerprints of what a source had, and the three-way comparison with them. Has no side effects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +31,10 @@ pub enum Topic {
     Users,
     /// A room that the source no longer has.
     Rooms,
+    /// Whether the archive of a room is off.
+    Archives,
+    /// The reasons of the bans in a room.
+    BanReasons,
 }
 
 impl Topic {
@@ -49,6 +53,8 @@ impl Topic {
             Self::Passwords => "passwords",
             Self::Users => "users",
             Self::Rooms => "rooms",
+            Self::Archives => "room_archives",
+            Self::BanReasons => "ban_reasons",
         }
     }
 }
@@ -62,6 +68,8 @@ pub enum Verdict {
     Withheld,
     /// The entry stays, because it was changed here or does not come from this source.
     Stays,
+    /// The entry would follow, but that gives access back, and nobody has confirmed it.
+    Unconfirmed,
 }
 
 /// An entry that differs between the cluster and a source.
@@ -111,6 +119,19 @@ impl Baseline {
         let slot = slot(topic, key);
         let found = self.position(slot).ok().map(|at| self.fingerprints[at]);
         found == entry.map(|it| fingerprint(slot, it))
+    }
+
+    /// The [`slot`] of each entry that the source had, and that was changed or removed here.
+    pub(super) fn changed_slots(&self, topic: Topic, here: &Entries) -> impl Iterator<Item = u64> {
+        let here: BTreeSet<u64> = here
+            .iter()
+            .map(|(key, it)| fingerprint(slot(topic, key), it))
+            .collect();
+        let changed = self
+            .fingerprints
+            .iter()
+            .filter(move |it| *it >> TOPIC_SHIFT == topic as u64 && !here.contains(it));
+        changed.map(|it| it >> VALUE_BITS)
     }
 
     pub(super) fn set(&mut self, topic: Topic, key: &str, entry: Option<&Entry>) {
@@ -173,7 +194,7 @@ impl Baseline {
 }
 
 /// The bits of a fingerprint that identify its entry.
-fn slot(topic: Topic, key: &str) -> u64 {
+pub(super) fn slot(topic: Topic, key: &str) -> u64 {
     (((topic as u64) << TOPIC_SHIFT) | (checksum(key) >> (64 - TOPIC_SHIFT))) >> VALUE_BITS
 }
 

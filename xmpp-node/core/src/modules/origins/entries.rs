@@ -3,9 +3,9 @@
 use super::baseline::{Entries, Entry, Topic};
 use super::{List, is_disabled};
 use crate::jid::BareJid;
-use crate::modules::muc::{self, RoomSettings};
+use crate::modules::muc::{self, RoomExtras, RoomSettings};
 use crate::modules::shared_roster::{self, Membership};
-use crate::modules::transfer::{Contact, RoomData};
+use crate::modules::transfer::{self, Contact, RoomData};
 use crate::modules::{blocking, pep, roster};
 use crate::router::{Router, checksum, checksum_numbers};
 
@@ -48,6 +48,7 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
             data.map(|it| room(router, owner, &it, topic))
                 .unwrap_or_default()
         }
+        Topic::Archives | Topic::BanReasons => extras(&transfer::room_extras(router, owner), topic),
         Topic::Passwords | Topic::Users | Topic::Rooms => Entries::new(),
     }
 }
@@ -56,6 +57,7 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
 pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Vec<(Topic, Entries)> {
     let one = match list {
         List::Room(data) => return of_room(router, owner, data),
+        List::RoomExtras(all) => return of_extras(all),
         List::Account(user, _) => (Topic::Accounts, account(user.is_disabled)),
         List::Groups(membership) => (Topic::Groups, groups(membership)),
         List::Contacts(all) => (Topic::Contacts, contacts(router, owner, all)),
@@ -75,6 +77,24 @@ pub(super) fn of_room(
 ) -> Vec<(Topic, Entries)> {
     let topics = [Topic::Settings, Topic::Affiliations, Topic::Nicks];
     topics.map(|it| (it, room(router, owner, data, it))).into()
+}
+
+pub(super) fn of_extras(all: &RoomExtras) -> Vec<(Topic, Entries)> {
+    [Topic::Archives, Topic::BanReasons]
+        .map(|it| (it, extras(all, it)))
+        .into()
+}
+
+/// An archive that is on has no entry.
+fn extras(all: &RoomExtras, topic: Topic) -> Entries {
+    if topic == Topic::Archives {
+        return account(all.archived == Some(false));
+    }
+
+    let reasons = all.ban_reasons.iter();
+    reasons
+        .map(|(jid, it)| (jid.clone(), entry(checksum(it), false, "")))
+        .collect()
 }
 
 /// An enabled user has no entry.

@@ -5,16 +5,27 @@ use std::collections::BTreeMap;
 use super::baseline::{Change, Topic, Verdict};
 use super::entries::{self, SETTINGS, SUBJECT};
 use super::plan::{Comparison, adopted, retirement};
-use super::{List, Merge, Origin, origin, put_origin};
+use super::{Details, List, Merge, Origin, history, origin, put_origin};
 use crate::jid::{BareJid, Jid};
 use crate::modules::transfer::{self, Contact, NewUser, Part, RoomData};
 use crate::modules::{accounts, blocking, muc, pep, roster, shared_roster};
-use crate::router::{ConfigureError, Effects};
+use crate::router::{ConfigureError, Effects, Level};
 
-pub(super) fn merge(cx: &mut Effects<'_>, merge: &Merge) -> Result<(), ConfigureError> {
+pub(super) fn merge(
+    cx: &mut Effects<'_>,
+    merge: &Merge,
+    details: Details,
+) -> Result<(), ConfigureError> {
     let owner = merge.owner.entity().ok_or(ConfigureError::Unknown)?;
-    if matches!(merge.list, List::Room(_)) == cx.is_local(owner.domain()) {
+    if matches!(merge.list, List::Room(_) | List::RoomExtras(_)) == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
+    }
+    if matches!(merge.list, List::RoomExtras(_)) && cx.level() < Level::ROOM_ARCHIVE_SWITCH {
+        return Err(ConfigureError::LevelTooLow);
+    }
+
+    if let (Some(source), Some(written)) = (&merge.source, details.written) {
+        history::record_export(cx, source, written);
     }
     match transfer::progress(cx, owner) {
         Ok(_) => {}
@@ -25,7 +36,7 @@ pub(super) fn merge(cx: &mut Effects<'_>, merge: &Merge) -> Result<(), Configure
         plan,
         origin,
         source,
-    } = Comparison::new(cx, owner, merge);
+    } = Comparison::new(cx, owner, merge, details);
     let following = plan
         .changes
         .iter()
@@ -68,7 +79,7 @@ pub(super) fn retire(cx: &mut Effects<'_>, jid: &Jid) -> Result<(), ConfigureErr
                 .baseline
                 .to_mut()
                 .extend(Topic::Accounts, &entries::account(true));
-            accounts::disable(cx, owner, accounts::DisabledBy::Administrator);
+            accounts::disable(cx, owner, accounts::DisabledBy::Import);
             put_origin(cx, owner, origin);
             Ok(())
         }
@@ -80,7 +91,11 @@ fn create(cx: &mut Effects<'_>, owner: BareJid<'_>, merge: &Merge) -> Result<(),
     match &merge.list {
         List::Account(user, _) => transfer::add_user(cx, owner, user)?,
         List::Room(room) => transfer::add_to_room(cx, owner, Part::Room(room.clone()))?,
-        List::Groups(_) | List::Contacts(_) | List::Blocked(_) | List::Nodes(_) => {
+        List::Groups(_)
+        | List::Contacts(_)
+        | List::Blocked(_)
+        | List::Nodes(_)
+        | List::RoomExtras(_) => {
             return Err(ConfigureError::Unknown);
         }
     }
@@ -112,6 +127,10 @@ fn apply(
             apply_each(changes, |it| change_account(cx, owner, user, it.topic))
         }
         List::Room(room) => change_room(cx, owner, room, changes),
+        List::RoomExtras(all) => {
+            change_extras(cx, owner, all, changes);
+            Ok(())
+        }
         List::Groups(groups) => shared_roster::import(cx, owner, groups.clone()),
         List::Contacts(all) => {
             let kept = all.iter().filter(|it| it.1.is_kept());
@@ -158,10 +177,28 @@ fn change_account(
         return transfer::replace_password(cx, user, new);
     }
     match new.is_disabled {
-        true => accounts::disable(cx, user, accounts::DisabledBy::Administrator),
+        true => accounts::disable(cx, user, accounts::DisabledBy::Import),
         false => accounts::enable(cx, user),
     }
     Ok(())
+}
+
+fn change_extras(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    source: &muc::RoomExtras,
+    changes: &[&Change],
+) {
+    let mut new = muc::RoomExtras::default();
+    for change in changes {
+        if change.topic == Topic::Archives {
+            new.archived = source.archived.or(Some(true));
+        } else if let Some(reason) = source.ban_reasons.get(&change.key) {
+            new.ban_reasons.insert(change.key.clone(), reason.clone());
+        }
+    }
+
+    muc::set_extras(cx, room, &new);
 }
 
 fn change_room(

@@ -1,10 +1,15 @@
 //! What a command would change. Has no side effects, so a node can report it, also in a dry run.
 
 use super::baseline::{Baseline, Change, Entries, Topic, Verdict};
-use super::{Command, List, Merge, Origin, entries, is_being_erased, is_unrecorded, origin};
+use super::history::Review;
+use super::{
+    Command, Details, List, Merge, Origin, entries, is_being_erased, is_disabled, is_disabled_by,
+    is_unrecorded, origin,
+};
 use crate::jid::BareJid;
+use crate::modules::accounts::DisabledBy;
 use crate::modules::{accounts, muc, transfer};
-use crate::router::Router;
+use crate::router::{Added, Level, Router};
 
 /// The differences between a source and a user or a room.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,7 +31,8 @@ pub fn plan(router: &Router, command: &Command) -> Plan {
         return Plan::default();
     };
     match command {
-        Command::Merge(merge) => Comparison::new(router, owner, merge).plan,
+        Command::Merge(merge) => Comparison::new(router, owner, merge, Details::default()).plan,
+        Command::MergeWith(merge, details) => Comparison::new(router, owner, merge, **details).plan,
         Command::Retire(_) => Plan {
             changes: retirement(router, owner).into_iter().collect(),
             sizes: Vec::new(),
@@ -37,15 +43,24 @@ pub fn plan(router: &Router, command: &Command) -> Plan {
 /// A plan, and what it was made from.
 pub(super) struct Comparison {
     pub(super) plan: Plan,
-    /// `None` if the owner does not belong to the source.
+    /// Its history includes the plan. `None` if the owner does not belong to the source.
     pub(super) origin: Option<Origin>,
     pub(super) source: Vec<(Topic, Entries)>,
 }
 
 impl Comparison {
-    pub(super) fn new(router: &Router, owner: BareJid<'_>, merge: &Merge) -> Self {
+    pub(super) fn new(
+        router: &Router,
+        owner: BareJid<'_>,
+        merge: &Merge,
+        details: Details,
+    ) -> Self {
         let source = entries::of_list(router, owner, &merge.list);
-        let origin = merge
+        let has_history = router.level() >= Level::WITHDRAWN_ACCESS;
+        let recorded = origin(router, owner).filter(|_| has_history);
+        let mut history = recorded.map(|it| (*it.history).clone()).unwrap_or_default();
+
+        let mut origin = merge
             .source
             .as_ref()
             .and_then(|name| match origin(router, owner) {
@@ -55,9 +70,14 @@ impl Comparison {
         let baseline = origin
             .as_ref()
             .map_or_else(|| assumed(&source).into(), |it| it.baseline.clone());
+
         let mut plan = Plan::default();
         for (topic, wanted) in &source {
             let here = entries::here(router, owner, *topic);
+            if let Some(recorded) = recorded {
+                history.add_changed(recorded.baseline.changed_slots(*topic, &here));
+            }
+
             let changes = baseline.compare(*topic, [&here, wanted], merge.removes);
             // Another source, or a part of one, says nothing about the entries that it lacks.
             let changes = changes
@@ -73,6 +93,24 @@ impl Comparison {
             plan.changes
                 .push(single(Topic::Passwords, Some(""), follows));
         }
+
+        if has_history && !plan.changes.is_empty() {
+            let review = Review::new(router, owner, merge, details);
+            for change in plan.changes.iter_mut().filter(|_| details.keeps_withdrawn) {
+                if change.verdict == Verdict::Follows && review.needs_confirmation(change, &history)
+                {
+                    change.verdict = Verdict::Unconfirmed;
+                }
+            }
+            review.record(&plan.changes, &mut history);
+        }
+
+        if let Some(stored) = origin
+            .as_mut()
+            .and_then(|it| it.history.get_mut(router.level()))
+        {
+            *stored = history;
+        }
         Self {
             plan,
             origin,
@@ -86,6 +124,14 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
     let is_untouched = transfer::is_untouched(router, owner);
     let verdict = match (change.topic, change.here, change.source) {
         (Topic::Accounts, Some(_), _) if is_being_erased(router, owner) => Verdict::Stays,
+        (Topic::Accounts, Some(_), _)
+            if router.level() >= Level::DISABLED_REASONS
+                && is_disabled_by(router, owner, DisabledBy::Administrator) =>
+        {
+            Verdict::Stays
+        }
+        // A reason ends with its ban.
+        (Topic::BanReasons, _, None) => return None,
         (Topic::Groups, Some(_), _) if transfer::is_of_directory(router, owner) => return None,
         // `transfer` adds a missing node with its items, and replaces the nodes of a user who has never logged in.
         (Topic::Nodes, None, _) => return None,
@@ -130,33 +176,37 @@ pub(super) fn adopted(
         source: name.to_owned(),
         is_local: !is_untouched,
         baseline: baseline.into(),
+        history: Added::default(),
     }
 }
 
-/// What becomes of a user or a room that its source no longer has; `None` for a user who is disabled already.
+/// What becomes of a user or a room that its source no longer has; `None` for a user who stays disabled anyway.
 pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> {
     let origin = origin(router, owner);
     let is_unchanged = |test: &dyn Fn(&Baseline) -> bool| {
         origin.is_some_and(|it| !it.is_local && test(&it.baseline))
     };
     if let Some(room) = muc::transfer::export(router, owner) {
-        let present = assumed(&entries::of_room(router, owner, &room));
+        let mut present = entries::of_room(router, owner, &room);
+        present.extend(entries::of_extras(&transfer::room_extras(router, owner)));
+        let present = assumed(&present);
         return Some(single(
             Topic::Rooms,
             None,
             is_unchanged(&|it| *it == present),
         ));
     }
-    if accounts::account(router, owner.as_str())?
-        .disabled
-        .is_some()
-    {
-        return None;
-    }
+
     let follows = is_unrecorded(router, owner)
         || is_unchanged(&|it| it.had(Topic::Accounts, "", None))
             && !transfer::is_of_directory(router, owner);
-    Some(single(Topic::Users, None, follows))
+    // The reason of a directory or an erasure can end, so the import adds its own.
+    let adds_reason =
+        follows && router.level() >= Level::DISABLED_REASONS && !is_disabled(router, owner);
+    let is_enabled = accounts::account(router, owner.as_str())?
+        .disabled
+        .is_none();
+    (is_enabled || adds_reason).then(|| single(Topic::Users, None, follows))
 }
 
 /// A change of something that is no entry of a list.

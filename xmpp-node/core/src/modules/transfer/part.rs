@@ -35,6 +35,19 @@ pub enum Part<T = String> {
     Waiting(Vec<Message>),
     /// The element `prefs`.
     ArchivePreferences(String),
+    /// A room whose archive is off, or whose bans have reasons.
+    RoomWith(Box<RoomData>, muc::RoomExtras),
+}
+
+impl<T> Part<T> {
+    /// A room, in the form that every level knows if it has no extras.
+    #[must_use]
+    pub fn of_room(room: RoomData, extras: muc::RoomExtras) -> Self {
+        match extras == muc::RoomExtras::default() {
+            true => Self::Room(room.into()),
+            false => Self::RoomWith(room.into(), extras),
+        }
+    }
 }
 
 impl RoutedStanza {
@@ -50,7 +63,7 @@ impl Part {
     #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {
-            Self::Room(room) => room.fault(),
+            Self::Room(room) | Self::RoomWith(room, _) => room.fault(),
             Self::Private(text) => private_storage::import_fault(&parsed(text)?),
             Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
             Self::Node(node) => node.fault(),
@@ -74,7 +87,9 @@ impl Part {
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;
         match self {
-            Self::Room(_) if muc::find_room(router, owner).is_some() => ("muc", 0, 0),
+            Self::Room(_) | Self::RoomWith(..) if muc::find_room(router, owner).is_some() => {
+                ("muc", 0, 0)
+            }
             Self::Groups(it) if shared_roster::membership(router, owner.as_str()) == Some(it) => {
                 ("shared_roster", 0, 0)
             }
@@ -90,6 +105,13 @@ impl Part {
                 ("archive", 0, 0)
             }
             Self::Room(room) => ("muc", room.cost(), 0),
+            Self::RoomWith(room, extras) => {
+                let reasons = extras
+                    .ban_reasons
+                    .iter()
+                    .map(|(jid, it)| entry(jid) + it.len() as u64);
+                ("muc", room.cost() + reasons.sum::<u64>(), 0)
+            }
             Self::Groups(it) => (
                 "shared_roster",
                 it.groups.iter().chain([&it.name]).map(|it| entry(it)).sum(),

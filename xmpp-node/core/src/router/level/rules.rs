@@ -285,6 +285,8 @@ impl Level {
     pub const P521_KEYS: Self = V0_5;
     /// The sealed upload settings can name the addressing style of the bucket.
     pub const BUCKET_STYLE: Self = V0_5;
+    /// Imports remember what they have withdrawn, and can refuse to give it back.
+    pub const WITHDRAWN_ACCESS: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.

@@ -17,7 +17,7 @@ use xmpp_core::scram::Credentials;
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, Merged};
 use xmpp_node_api::admin::transfer::{Imported, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
-use xmpp_transfer::merge::{self, Outline};
+use xmpp_transfer::merge::{self, Known, Outline};
 
 use super::{Kind, Window, bounds, estimate};
 use crate::auth::passwords;
@@ -29,17 +29,21 @@ impl Node {
         mut request: Merge,
     ) -> Result<Merged, AdminError> {
         let mut records = take(&mut request.records);
-        let converter = self.converter(&records, request.dry_run, Level::REPEATED_IMPORT)?;
-        let present: Vec<_> = records
+        let level = match request.keep_withdrawn {
+            true => Level::WITHDRAWN_ACCESS,
+            false => Level::REPEATED_IMPORT,
+        };
+        let converter = self.converter(&records, request.dry_run, level)?;
+        let known: Vec<_> = records
             .iter()
-            .map(|it| self.present_credentials(it))
+            .map(|it| self.known_credentials(it).unwrap_or_default())
             .collect();
         let converted = spawn_blocking(move || {
             let matches = |credentials: &Credentials, password: &str| {
                 passwords::prepared(password).is_some_and(|it| credentials.matches(&it))
             };
-            let each = records.iter_mut().zip(&present);
-            let each = each.map(|(record, it)| Outline::of(record, it.as_ref(), matches));
+            let each = records.iter_mut().zip(&known);
+            let each = each.map(|(record, it)| Outline::of(record, it, matches));
             let outlines = each.collect::<Option<Vec<_>>>()?;
             Some((outlines, converter.convert(records)))
         });
@@ -57,6 +61,12 @@ impl Node {
             imported: self.nothing_imported(left_out),
             ..Merged::default()
         };
+        merge::take_returning(
+            &self.streams.applied.router(),
+            &request,
+            &mut steps,
+            &mut done,
+        );
         let removed = merge::take_freed(
             &self.streams.applied.router(),
             &request,
@@ -69,7 +79,7 @@ impl Node {
         });
         let rooms = steps
             .iter()
-            .filter(|it| matches!(it.1, Command::Add(_, Part::Room(_))));
+            .filter(|it| matches!(it.1, Command::Add(_, Part::Room(_) | Part::RoomWith(..))));
         let rooms: BTreeSet<usize> = rooms.map(|it| it.0).collect();
         done.imported.kept.retain(|it| !rooms.contains(it));
         let left_out = &mut done.imported.left_out;
@@ -80,12 +90,16 @@ impl Node {
             steps,
             left_out,
         );
+        merge::hold_retirements(
+            &self.streams.applied.router(),
+            &request,
+            &mut commands,
+            &mut done,
+        );
         let mut plans = Vec::new();
         for (_, command) in &mut commands {
             let router = self.streams.applied.router();
-            if !request.follows.is_empty() {
-                merge::spare_reused(&router, command, &mut done);
-            }
+            merge::spare_reused(&router, &request, command, &mut done);
             plans.push(origins::plan(&router, command));
         }
         let mut refused = BTreeSet::new();
@@ -100,7 +114,16 @@ impl Node {
                 true => origins::plan(&self.streams.applied.router(), command),
                 false => origins::Plan::default(),
             };
-            merge::report(command.owner(), plan, &remaining, &mut done);
+            let owner = command.owner();
+            done.unconfirmed
+                .extend(merge::unconfirmed_nodes(&outlines, owner, &plan));
+            merge::report(
+                &self.streams.applied.router(),
+                owner,
+                plan,
+                &remaining,
+                &mut done,
+            );
         }
         done.imported
             .left_out
@@ -153,8 +176,8 @@ impl Node {
         Ok(page)
     }
 
-    /// The credentials that the user of a record has here.
-    fn present_credentials(&self, record: &Record) -> Option<Credentials> {
+    /// The credentials that the user of a record has and had here.
+    fn known_credentials(&self, record: &Record) -> Option<Known> {
         let RecordData::User(_) = record.data else {
             return None;
         };
@@ -162,25 +185,26 @@ impl Node {
             Jid::parse(&record.owner).ok()?,
             self.streams.sealing.load_full()?,
         );
-        let sealed = self
-            .streams
-            .applied
-            .router()
-            .user(user.as_str())?
-            .credentials
-            .sealed
-            .clone();
-        Credentials::decode(key.open(user.as_str(), &sealed).ok()?.expose_secret())
+        let open = |sealed: &[u8]| {
+            Credentials::decode(key.open(user.as_str(), sealed).ok()?.expose_secret())
+        };
+
+        let router = self.streams.applied.router();
+        let former = origins::former_passwords(&router, user.entity()?);
+        Some(Known {
+            present: open(&router.user(user.as_str())?.credentials.sealed),
+            former: former.iter().filter_map(|it| open(it)).collect(),
+        })
     }
 }
 
 fn kind_of(command: &origins::Command) -> Kind {
-    let origins::Command::Merge(merge) = command else {
+    let (origins::Command::Merge(merge) | origins::Command::MergeWith(merge, _)) = command else {
         return Kind::User;
     };
     Kind::Part(bounds(&match &merge.list {
         List::Account(..) => return Kind::User,
-        List::Room(_) => Part::Room(Box::default()),
+        List::Room(_) | List::RoomExtras(_) => Part::Room(Box::default()),
         List::Groups(it) => Part::Groups(it.clone()),
         List::Contacts(_) => Part::Contacts(Vec::new()),
         List::Blocked(_) => Part::Blocked(Vec::new()),

@@ -1,5 +1,7 @@
 //! What a further import of the same source follows, and what it leaves alone.
 
+mod withdrawn;
+
 use super::*;
 use crate::modules::accounts::{self, DisabledBy};
 use crate::modules::origins::{self, List, Merge, Verdict};
@@ -18,6 +20,7 @@ impl Chat {
                 Verdict::Follows => "follows",
                 Verdict::Withheld => "withheld",
                 Verdict::Stays => "stays",
+                Verdict::Unconfirmed => "unconfirmed",
             };
             let name = it.key.split('@').next().filter(|it| !it.is_empty());
             format!("{} {verdict}", name.unwrap_or_else(|| it.topic.name()))
