@@ -46,7 +46,7 @@ pub fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings 
     }
 }
 
-/// All settings but the password.
+/// All settings but the password and the archive switch.
 pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
     let lowest = ROLES
         .iter()
@@ -69,6 +69,7 @@ pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
         logged: Some(of.logged),
         private_messages: Some(lowest.map_or(RoleName::None, |(name, _)| *name)),
         broadcast_presence: Some(shown.map(|(name, _)| *name).collect()),
+        archived: None,
     }
 }
 

@@ -55,6 +55,10 @@ pub struct Room {
     /// Whether the room has no owner, so that only an administrator can change it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ownerless: bool,
+    /// Whether any of its members is `self_registered`.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_review: bool,
 }
 
 /// Settings of a room. Settings omitted from a request are unchanged.
@@ -103,6 +107,10 @@ pub struct RoomSettings {
     /// The roles whose presence all occupants see.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub broadcast_presence: Option<Vec<RoleName>>,
+    /// Whether new messages are stored in the room's history and, if the cluster has archives, in its archive.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archived: Option<bool>,
 }
 
 /// A role in a room (XEP-0045, 5.1).
@@ -170,4 +178,12 @@ pub struct Affiliation {
     pub jid: String,
     /// `owner`, `admin`, `member` or `outcast`.
     pub affiliation: String,
+    /// The reason for a ban.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Whether this member may have become one by registering a nickname. Setting the affiliation clears this.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub self_registered: bool,
 }

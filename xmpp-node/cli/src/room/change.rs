@@ -74,6 +74,9 @@ pub(super) struct Settings {
     /// Notify occupants that the room is publicly logged.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     logged: Option<bool>,
+    /// Store new messages in the room's history and archive. Turning this off erases nothing [default: true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    archived: Option<bool>,
     /// Minimum role for sending private messages: visitor, participant or moderator. `none` disables them [default:
     /// visitor].
     #[arg(long, value_name = "ROLE", value_parser = named::<RoleName>)]
@@ -132,6 +135,7 @@ impl Settings {
             change_subject: self.change_subject,
             allow_invites: self.allow_invites,
             logged: self.logged,
+            archived: self.archived,
             private_messages: self.private_messages,
             broadcast_presence: self.broadcast_presence,
         }

@@ -253,7 +253,11 @@ impl Rules {
         let mut defaults = if keeps("defaults") {
             fields(&before.defaults)
         } else {
-            serde_json::Map::new()
+            // A node keeps this setting if a request omits it, and an older node does not know it.
+            fields(&RoomSettings {
+                archived: before.defaults.archived.map(|_| true),
+                ..RoomSettings::default()
+            })
         };
         defaults.extend(fields(&self.defaults.read()));
         Ok(RoomService {

@@ -291,8 +291,13 @@ impl Module for Archive {
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
         match entity {
             Entity::User(user) if has_archive(router, user) => &[MAM, EXTENDED, SEARCH],
-            Entity::Room(room) if room_has_archive(router, room) => {
+            Entity::Room(room) if stores_messages(router, room) => {
                 &[MAM, EXTENDED, SEARCH, MODERATE[0], MODERATE[1]]
+            }
+            Entity::Room(room)
+                if room_has_archive(router, room) && of_room(router, room).is_some() =>
+            {
+                &MODERATE
             }
             _ => &[],
         }
@@ -339,7 +344,7 @@ impl Module for Archive {
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
         match fact {
-            Fact::StoresMessages(room) => room_has_archive(router, room),
+            Fact::StoresMessages(room) => stores_messages(router, room),
             Fact::HasMessages(room) => transfer::collection(router, room).is_some(),
             _ => false,
         }
@@ -397,6 +402,12 @@ fn room_has_archive(router: &Router, room: BareJid<'_>) -> bool {
     settings(router).is_on
         && router.room_service_at(room.domain()).is_some()
         && !router.holds(Fact::Conferences(room.domain()))
+}
+
+/// Whether new messages enter the archive of a room. Older ones stay when an owner turns that off.
+fn stores_messages(router: &Router, room: BareJid<'_>) -> bool {
+    room_has_archive(router, room)
+        && muc::find_room(router, room).is_none_or(muc::Room::is_archived)
 }
 
 fn of_user(router: &Router, user: BareJid<'_>) -> Option<Collection> {

@@ -12,7 +12,7 @@
 //! | `state`, `snapshot` | all rooms with their indices, and their stored form |
 //! | `services` | the domains of rooms, and their rules |
 //! | `extension` | what other modules may do with rooms |
-//! | `room` | a room and its occupants; no side effects |
+//! | `room`, `counted` | a room, its occupants and its lists; no side effects |
 //! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
 //! | `history` | the last messages |
@@ -28,7 +28,12 @@
 //! | `messages` | what is said in a room, or passes through it to one occupant |
 //! | `invitations` | invitations, and requests for the right to speak |
 //! | `admin` | roles and affiliations are read and changed |
-//! | `registration` | users become members, and reserve their nicks |
+//! | `rights` | a change of rights applies to those who are inside |
+//! | `registration` | members reserve their nicks |
+//! | `self_registered` | members who may have added themselves, and await a review |
+//! | `extras` | the archive switch, and the reasons of bans |
+//! | `privacy` | fields of a form that cannot be ignored |
+//! | `removal` | what ends with a user or a domain |
 //! | `owner` | rooms are configured and destroyed |
 //! | `destroyed_rooms` | persistent rooms that must not be created again by accident |
 //! | `commands` | an administrator creates and changes rooms |
@@ -63,12 +68,14 @@ mod blocking;
 mod broadcast;
 mod commands;
 mod cost;
+mod counted;
 pub(crate) mod deferred_leaves;
 mod departures;
 pub(crate) mod destroyed_rooms;
 mod discovery;
 mod errors;
 mod extension;
+mod extras;
 mod guards;
 mod history;
 mod invitations;
@@ -77,13 +84,17 @@ mod legacy;
 mod messages;
 mod owner;
 mod presence;
+mod privacy;
 mod privileges;
 mod refusals;
 mod registration;
 mod remote;
+mod removal;
 mod rename;
+mod rights;
 mod room;
 pub(crate) mod room_history;
+mod self_registered;
 mod services;
 mod settings;
 pub(crate) mod shared_nicks;
@@ -102,6 +113,7 @@ pub(crate) use self::broadcast::occupant_id;
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
+pub use self::counted::{Counted, Counts};
 pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
 pub(crate) use self::extension::RoomEvent;
 pub use self::extension::Traits;
@@ -110,17 +122,20 @@ pub(super) use self::extension::{
     places, remove_from_history, renew_presence, send_to_each, send_to_one, set_pinned,
     set_subject,
 };
+pub use self::extras::RoomExtras;
+pub(super) use self::extras::set_extras;
 pub(super) use self::guards::{is_banned, may_know};
 pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
-pub use self::room::{Counted, Counts, Occupant, Room};
+pub use self::removal::TENANT_GRACE_DAYS;
+pub use self::room::{Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
 pub(super) use self::stored_history::{IDLE, offload_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Access, Entity, Envelope, Event, Info, Module, Outcome, RenameObstacle};
+use crate::module::{Access, Entity, Envelope, Event, Fact, Info, Module, Outcome, RenameObstacle};
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId, Tally};
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -190,6 +205,7 @@ impl Module for Muc {
             }
             Event::RemoteGone { local, remote } => remote::remove_unreachable(cx, local, remote),
             Event::FederationChanged => remote::remove_shut_out(cx),
+            Event::DomainChanged(domain) => removal::follow_domain(cx, domain),
             Event::Erasure(target, step) => suspension::take_step(cx, target, step),
             Event::Room(room, RoomEvent::Ended) => {
                 suspension::forget_room(cx, room);
@@ -216,28 +232,27 @@ impl Module for Muc {
         match command {
             Command::Put { room, change } => commands::put_room(cx, &room, &change),
             Command::PutService(service, policy) => {
-                commands::put_service(cx, RoomService { policy, ..*service })
+                commands::put_service(cx, RoomService { policy, ..*service }, None)
             }
             Command::RemoveService(domain) => commands::remove_service(cx, &domain),
+            Command::PutWithExtras { .. } | Command::PutServiceWithArchive(..)
+                if cx.level() < Level::ROOM_ARCHIVE_SWITCH =>
+            {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::PutWithExtras {
+                room,
+                change,
+                extras,
+            } => commands::put_room_with_extras(cx, &room, &change, &extras),
+            Command::PutServiceWithArchive(service, policy, archived) => {
+                commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
+            }
         }
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
-        suspension::end_kept_rooms(cx, user);
-        // The next user of that name must not inherit them.
-        for room in cx
-            .state(THIS)
-            .affiliated_with(user.as_str())
-            .iter()
-            .filter_map(Jid::entity)
-        {
-            let (user, none) = (user.as_str(), Affiliation::None);
-            let was_listed = !cx.state(THIS).owns_all(room, user);
-            shares::set_affiliation(cx, room, user, none);
-            if was_listed {
-                admin::announce_affiliation(cx, room, user, none, "");
-            }
-        }
+        removal::forget_user(cx, user);
     }
 
     fn rename_obstacle(
@@ -256,6 +271,21 @@ impl Module for Muc {
         if cx.level() == Level::ROOM_CREATORS {
             shares::adopt_rooms(cx);
         }
+        if cx.level() == Level::REGISTRATION_FOR_MEMBERS {
+            self_registered::mark_all(cx);
+        }
+        if cx.level() == Level::ROOM_SERVICE_CLEANUP {
+            removal::forget_former_users(cx);
+        }
+        if cx.level() == Level::OCCUPANT_REVIEW {
+            let why = (Some(307), Some(rights::EXCLUDED));
+            departures::leave_rooms_together(cx, why, rights::is_excluded);
+        }
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Privileged(user) if router.state(THIS).grants_rights_to(user.as_str()))
     }
 
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
@@ -299,6 +329,9 @@ impl Module for Muc {
             digest.add(service);
             if service.policy != ServicePolicy::default() {
                 digest.add(&service.policy);
+            }
+            if service.unarchived {
+                digest.add(&"unarchived");
             }
         }
     }

@@ -144,13 +144,16 @@ impl Node {
                 role: occupant.role.as_str().to_owned(),
             })
         });
+        let self_registered = room.self_registered(router.level());
         let affiliation = |(jid, affiliation): (&String, &muc::Affiliation)| Affiliation {
             jid: jid.clone(),
             affiliation: affiliation.as_str().to_owned(),
+            reason: room.ban_reasons().get(jid).cloned(),
+            self_registered: self_registered.contains(jid),
         };
         Ok(RoomDetails {
             room: shown(&router, &name, room),
-            settings: changes::settings(&room.settings),
+            settings: changes::settings(&room.settings, room.is_archived()),
             occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
         })
@@ -269,6 +272,7 @@ fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
         public: settings.public,
         locked: room.is_locked(router.level(), Timestamp::now().unix_ms()),
         ownerless: !has_owner,
+        needs_review: !room.self_registered(router.level()).is_empty(),
     }
 }
 

@@ -78,6 +78,7 @@ fn kind(room: &Room) -> Markup {
         (kinds.join(", ")) " "
         @if room.locked { (badge(Mood::Watch, "locked")) }
         @if room.ownerless { (badge(Mood::Watch, "no owner")) }
+        @if room.needs_review { (badge(Mood::Watch, "members to review")) }
     }
 }
 
@@ -106,7 +107,11 @@ async fn show(admin: Admin, form: Form) -> Page {
         let change = url("/room/affiliation", &[("name", jid), ("affiliations", &it.jid), ("affiliation", &it.affiliation)]);
         [
             text(&it.jid),
-            html! { (it.affiliation) },
+            html! {
+                (it.affiliation)
+                @if let Some(reason) = &it.reason { ": " (text(reason)) }
+                @if it.self_registered { " " (badge(Mood::Watch, "possibly self-registered")) }
+            },
             html! { @if admin.may_change() { a href=(change) { "Change" span.unseen { " the affiliation of " (text(&it.jid)) } } } },
         ]
     });

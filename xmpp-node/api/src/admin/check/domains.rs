@@ -10,7 +10,7 @@ use crate::admin::{
 use crate::config::{Fault, RelayKind, domain_fault, international_fault};
 
 /// The fields of the room configuration form, without `muc#roomconfig_`.
-const ROOM_FIELDS: [&str; 15] = [
+const ROOM_FIELDS: [&str; 16] = [
     "roomname",
     "roomdesc",
     "persistentroom",
@@ -20,6 +20,7 @@ const ROOM_FIELDS: [&str; 15] = [
     "changesubject",
     "allowinvites",
     "enablelogging",
+    "enablearchiving",
     "passwordprotectedroom",
     "roomsecret",
     "maxusers",

@@ -130,6 +130,7 @@ pub(super) fn reserve(
 ) -> Option<Result<MessageId, Outcome>> {
     let Message { to, author, stanza } = message;
     let id = match author {
+        Some(_) if !super::stores_messages(cx, to) => Ok(None),
         Some(_) => MessageId::of_room(cx, to, stanza),
         None => MessageId::of_user(cx, to, &stanza.from()?, stanza),
     };

@@ -20,7 +20,7 @@ pub(in crate::modules) struct Holds {
 type Pairs = BTreeSet<(String, String)>;
 
 impl Holds {
-    pub(super) fn contains(&self, holder: &str, held: &str) -> bool {
+    pub(in crate::modules) fn contains(&self, holder: &str, held: &str) -> bool {
         self.by_holder.contains(&(holder.into(), held.into()))
     }
 

@@ -8,16 +8,15 @@ use std::collections::BTreeMap;
 use super::broadcast::broadcast_occupant;
 use super::departures::{Departure, remove_occupants};
 use super::extension::send_to_each;
-use super::guards::{
-    admitted_as, domains_of, guard_changes, has_guards, is_banned, is_user_domain,
-};
+use super::guards::{domains_of, guard_changes};
 use super::presence::change_occupant;
 use super::registration::may_reserve;
-use super::shares;
+use super::rights::Review;
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
     change_room, find_room, may_replace,
 };
+use super::{extras, legacy, shares};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
@@ -66,16 +65,17 @@ pub(super) fn handle_admin_get(
         if own < Affiliation::Admin && !(open && own >= Affiliation::Member) {
             return Err(StanzaCondition::Forbidden);
         }
-        let listed = find_room(router, router.state(THIS).root(request.room))
-            .unwrap_or(room)
-            .affiliations
-            .iter();
+        let root = find_room(router, router.state(THIS).root(request.room)).unwrap_or(room);
+        let listed = root.affiliations.iter();
         for (address, _) in listed.filter(|(_, affiliation)| **affiliation == wanted) {
-            items += element("item")
+            let item = element("item")
                 .attr("affiliation", wanted.as_str())
                 .attr("jid", address)
-                .attr_if("nick", nicks.get(address))
-                .empty();
+                .attr_if("nick", nicks.get(address));
+            items += match root.ban_reasons().get(address) {
+                Some(reason) => item.child(element("reason").text(reason)),
+                None => item.empty(),
+            };
         }
     } else {
         let wanted = item.value("role").and_then(|role| Role::from_name(&role));
@@ -193,7 +193,13 @@ fn permitted(
         }
         let target = target.ok_or(StanzaCondition::ItemNotFound)?;
         let theirs = target.affiliation(cx, request.room);
-        own.may_change_role(theirs, target.role, role)?;
+        // Clients send the whole list of moderators back, with the owners in it.
+        let is_repeated = cx.level() >= Level::ROOM_LIST_EDITS
+            && own >= Affiliation::Admin
+            && role == target.role;
+        if !is_repeated {
+            own.may_change_role(theirs, target.role, role)?;
+        }
         // Nobody takes the voice of an equal (XEP-0045, 8.4).
         if is_strict && role == Role::Visitor && theirs >= own {
             return Err(StanzaCondition::NotAllowed);
@@ -210,17 +216,23 @@ fn permitted(
     };
     let address = address.as_str();
     let old = cx.state(THIS).affiliation(request.room, address);
-    own.may_change(old, new)?;
-    if new == Affiliation::Outcast && address == request.bare() {
+    let is_current = cx.level() >= Level::ROOM_LIST_EDITS;
+    // Those who may ban cannot ban themselves (XEP-0045, 9.1).
+    let may_ban = own == Affiliation::Owner || is_current && own == Affiliation::Admin;
+    if may_ban && new == Affiliation::Outcast && address == request.bare() {
         return Err(StanzaCondition::Conflict);
     }
+    own.may_change(old, new)?;
+
     let owners = find_room(cx, cx.state(THIS).root(request.room))
         .unwrap_or(room)
         .affiliations
         .values()
         .filter(|one| **one == Affiliation::Owner)
         .count();
-    if old == Affiliation::Owner && new < old && owners <= 1 {
+    // Another item may name a successor, so `guard_changes` judges the whole request.
+    let may_have_successor = is_current && !cx.state(THIS).owns_all(request.room, address);
+    if old == Affiliation::Owner && new < old && owners <= 1 && !may_have_successor {
         return Err(StanzaCondition::Conflict);
     }
     check_space_for_affiliation(cx, request.room, address, new)?;
@@ -273,25 +285,32 @@ pub(in crate::modules) fn change_affiliation(
     new: Affiliation,
     why: (&str, &str),
 ) {
+    let root = cx.state(THIS).root(name).to_jid();
+    let children = cx.state(THIS).children(root.entity().unwrap_or(name));
+    let is_concerned =
+        |jid: &Jid| jid.bare_str() == address || domains_of(cx, jid).any(|it| it == address);
+    let reviews: Vec<_> = std::iter::once(&root)
+        .chain(&children)
+        .filter_map(Jid::entity)
+        .map(|room| (room, Review::begin(cx, room, is_concerned)))
+        .collect();
+
     let old = cx.state(THIS).affiliation(name, address);
     shares::set_affiliation(cx, name, address, new);
+    if !why.1.is_empty() {
+        extras::set_ban_reason(cx, name, address, why.1);
+    }
     if cx.state(THIS).affiliation(name, address) != old {
         announce_affiliation(cx, name, address, new, why.1);
     }
-    let root = cx.state(THIS).root(name).to_jid();
-    let children = root
-        .entity()
-        .map(|it| cx.state(THIS).children(it))
-        .unwrap_or_default();
-    for room in [root].iter().chain(&children).filter_map(Jid::entity) {
+
+    for (room, review) in reviews {
         // The actor's nick means nothing in another room.
-        follow_affiliation(
-            cx,
-            room,
-            address,
-            (old, new),
-            if room == name { why } else { ("", why.1) },
-        );
+        let why = if room == name { why } else { ("", why.1) };
+        match cx.level() >= Level::OCCUPANT_REVIEW {
+            true => review.finish(cx, Some(address), why),
+            false => legacy::follow_affiliation(cx, room, address, (old, new), why),
+        }
     }
 }
 
@@ -325,57 +344,6 @@ pub(super) fn announce_affiliation(
     send_to_each(cx, name, &message, |_, it| {
         (to_all || it.role == Role::Moderator) && it.address.bare_str() != address
     });
-}
-
-/// Gives the occupants of an address the role that goes with its new affiliation, or removes them.
-fn follow_affiliation(
-    cx: &mut Effects<'_>,
-    name: BareJid<'_>,
-    address: &str,
-    (old, new): (Affiliation, Affiliation),
-    why: (&str, &str),
-) {
-    let Some(room) = find_room(cx, name) else {
-        return;
-    };
-    let (moderated, members_only) = (room.settings.moderated, room.settings.members_only);
-    let shuts_out_domain = members_only && new == Affiliation::None && is_user_domain(cx, address);
-    let is_admitted = |jid: &Jid| admitted_as(cx, name, jid) >= Affiliation::Member;
-    let occupants = room.occupants.iter();
-    let theirs = occupants.filter(|(_, one)| {
-        let of_domain = has_guards(cx) && domains_of(cx, &one.address).any(|it| it == address);
-        let must_leave = || {
-            is_banned(cx, name, &one.address)
-                || shuts_out_domain && old >= Affiliation::Member && !is_admitted(&one.address)
-        };
-        one.address.bare_str() == address || of_domain && must_leave()
-    });
-    let theirs: Vec<(String, Role, bool, bool)> = theirs
-        .map(|(nick, one)| {
-            let jid = &one.address;
-            let by_domain = one.affiliation(cx, name) == Affiliation::None && is_admitted(jid);
-            (nick.clone(), one.role, is_banned(cx, name, jid), by_domain)
-        })
-        .collect();
-    for (nick, role, banned, by_domain) in theirs {
-        let new = if by_domain { Affiliation::Member } else { new };
-        let code = match new {
-            Affiliation::Outcast => Some(301),
-            Affiliation::None if banned => Some(301),
-            Affiliation::None if members_only => Some(321),
-            _ => None,
-        };
-        if let Some(code) = code {
-            remove_occupants(cx, name, vec![removed(&nick, code, why)]);
-            continue;
-        }
-        let first = new.first_role(moderated);
-        let role = match old.max(new) >= Affiliation::Admin {
-            true => first,
-            false => role.max(first),
-        };
-        change_role(cx, name, &nick, role, why);
-    }
 }
 
 /// An occupant that others remove.

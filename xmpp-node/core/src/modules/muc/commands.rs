@@ -4,11 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::admin::change_affiliation;
 use super::join::put_new_room;
-use super::owner::{configure_room, destroy_on_request, end_rooms};
+use super::owner::{configure_room, destroy_on_request, end_rooms, rooms_of};
+use super::removal::release_nicks;
+use super::rights::Review;
 use super::suspension::release;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Room, RoomService, RoomSettings,
-    ServicePolicy, THIS, Traits, find_room,
+    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService,
+    RoomSettings, ServicePolicy, THIS, Traits, find_room, set_extras, shares,
 };
 use crate::jid::Jid;
 use crate::modules::erasure::{self, Target};
@@ -41,6 +43,17 @@ pub enum Command {
     PutService(Box<RoomService>, ServicePolicy),
     /// Ends a service and all of its rooms.
     RemoveService(String),
+    /// [`Self::Put`] with more settings, from [`Level::ROOM_ARCHIVE_SWITCH`] on.
+    PutWithExtras {
+        /// The name of the room.
+        room: String,
+        /// What the room gets.
+        change: RoomChange,
+        /// What it gets in addition.
+        extras: RoomExtras,
+    },
+    /// [`Self::PutService`], which also sets whether new rooms are archived, from the same level on.
+    PutServiceWithArchive(Box<RoomService>, ServicePolicy, bool),
 }
 
 /// Says where the default service is from now on. Its rooms end if that changes.
@@ -67,7 +80,10 @@ pub(crate) fn serve(
     match (service.as_mut(), old) {
         // Occupant ids stay the same as long as the domain does.
         (Some(new), Some(old)) if new.domain == old.domain => {
-            (new.salt, new.policy) = (old.salt, old.policy.clone())
+            (new.salt, new.policy) = (old.salt, old.policy.clone());
+            new.unarchived = old.unarchived;
+            store_service(cx, new.clone());
+            return Ok(());
         }
         (_, Some(old)) => end_rooms(cx, &old.clone(), None),
         (_, None) => {}
@@ -93,6 +109,7 @@ fn make_default(cx: &mut Effects<'_>, domain: &str) {
 pub(super) fn put_service(
     cx: &mut Effects<'_>,
     mut new: RoomService,
+    archived: Option<bool>,
 ) -> Result<(), ConfigureError> {
     let rooms = cx.state(THIS);
     let old = rooms.services().find(|it| it.domain == new.domain).cloned();
@@ -118,19 +135,48 @@ pub(super) fn put_service(
     drop(others);
     match old {
         Some(old) => {
-            new.salt = old.salt;
+            (new.salt, new.unarchived) = (old.salt, old.unarchived);
             end_rooms(cx, &old, Some(&new));
         }
         None if rooms.further.len() >= MAX_SERVICES => return Err(ConfigureError::Full),
         None => {}
     }
+    if let Some(archived) = archived {
+        new.unarchived = !archived;
+    }
 
     erasure::cancel(cx, &Target::RoomService(new.domain.clone()));
+    store_service(cx, new);
+    Ok(())
+}
+
+/// Adds or replaces a service, and applies its lists to the occupants of its rooms.
+pub(super) fn store_service(cx: &mut Effects<'_>, new: RoomService) {
+    let old = cx.room_services().find(|it| it.domain == new.domain);
+    let old =
+        old.filter(|it| (&it.owners, &it.policy.senders) != (&new.owners, &new.policy.senders));
+    let mut reviews = Vec::new();
+    if cx.level() >= Level::OCCUPANT_REVIEW
+        && let Some(old) = old.cloned()
+    {
+        let rights = |service: &RoomService, jid: &Jid| {
+            (service.admits(jid), service.is_owner(jid.bare_str()))
+        };
+        for room in rooms_of(cx, &new, None).iter().filter_map(Jid::entity) {
+            reviews.push(Review::begin(cx, room, |it| {
+                rights(&old, it) != rights(&new, it)
+            }));
+        }
+        release_nicks(cx, &old, &new);
+    }
+
     cx.change_state(THIS, |rooms| match rooms.domain() == Some(&new.domain) {
         true => rooms.service = Some(new),
         false => drop(rooms.further.insert(new.domain.clone(), new)),
     });
-    Ok(())
+    for review in reviews {
+        review.finish(cx, None, ("", ""));
+    }
 }
 
 pub(super) fn remove_service(cx: &mut Effects<'_>, domain: &str) -> Result<(), ConfigureError> {
@@ -159,6 +205,9 @@ pub(super) fn put_room(
     let mut after = match (find_room(cx, name), &change.expected) {
         (None, None) if cx.state(THIS).len() >= cx.size().max_rooms() => {
             return Err(ConfigureError::Full);
+        }
+        (None, None) if cx.confusable_room(named).is_some() => {
+            return Err(ConfigureError::Confusable);
         }
         (None, None) => Room::default(),
         (None, Some(_)) => return Err(ConfigureError::Unknown),
@@ -191,11 +240,28 @@ pub(super) fn put_room(
             && !cx.state(THIS).owns_all(name, address)
         {
             change_affiliation(cx, name, address, *new, ("", ""));
+        } else if find_room(cx, name).is_some_and(|it| it.extras.unreviewed.contains_key(address)) {
+            // Naming a member again confirms the membership.
+            shares::set_affiliation(cx, name, address, Affiliation::Member);
         }
     }
     configure_room(cx, name, &old, change.settings.clone(), "");
     if find_room(cx, name).is_none() {
         incarnation::request_scrubbing(cx);
+    }
+    Ok(())
+}
+
+pub(super) fn put_room_with_extras(
+    cx: &mut Effects<'_>,
+    named: &str,
+    change: &RoomChange,
+    extras: &RoomExtras,
+) -> Result<(), ConfigureError> {
+    put_room(cx, named, change)?;
+
+    if let Some(room) = cx.room_jid(named).as_ref().and_then(Jid::entity) {
+        set_extras(cx, room, extras);
     }
     Ok(())
 }

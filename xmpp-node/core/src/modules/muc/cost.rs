@@ -11,7 +11,7 @@ use super::{
 };
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
-use crate::router::{Router, SessionId};
+use crate::router::{Level, Router, SessionId};
 use crate::stanza::{Kind, Stanza};
 
 /// The fixed limits of rooms, by their names in metrics.
@@ -67,6 +67,21 @@ impl Router {
     pub fn room(&self, name: &str) -> Option<&Room> {
         self.state(THIS)
             .get(self.state(THIS).jid_named(name)?.entity()?)
+    }
+
+    /// The existing room that prevents the creation of one with this name or JID, because apps cannot
+    /// tell the two apart.
+    #[must_use]
+    pub fn confusable_room(&self, name: &str) -> Option<Jid> {
+        let jid = self
+            .room_jid(name)
+            .filter(|_| self.level() >= Level::CONFUSABLE_NAMES)?;
+        self.state(THIS).confusable_with(jid.entity()?)
+    }
+
+    /// The rooms whose names nodeprep changes, each with the room that apps cannot tell from it.
+    pub fn irregular_rooms(&self) -> impl Iterator<Item = (BareJid<'_>, Option<Jid>)> {
+        self.state(THIS).irregular()
     }
 
     /// The affiliation of a bare JID in a room, also if it comes from owning all rooms.

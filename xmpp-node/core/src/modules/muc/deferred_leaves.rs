@@ -10,8 +10,8 @@
 //! limit of the rooms, at which rooms admit nobody.
 
 use super::broadcast::broadcast_each;
+use super::counted::Counts;
 use super::departures::remove_full;
-use super::room::Counts;
 use super::state::Rooms;
 use super::{Affiliation, THIS};
 use crate::jid::BareJid;

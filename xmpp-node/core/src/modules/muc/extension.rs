@@ -109,7 +109,10 @@ pub(in crate::modules) fn create(
         _ => (cx.payer().clone(), Priority::Essential),
     };
     shares::claim_room(cx, &creator, priority)?;
-    if find_room(cx, room).is_some() || !cx.state(THIS).serves(room.domain()) {
+    if find_room(cx, room).is_some()
+        || cx.confusable_room(room.as_str()).is_some()
+        || !cx.state(THIS).serves(room.domain())
+    {
         return Err(StanzaCondition::Conflict);
     }
     put_new_room(cx, room, traits, creator);
@@ -214,10 +217,7 @@ pub(in crate::modules) fn may_read(
         return Ok(());
     }
     if from.entity().is_some_and(|it| router.is_anonymous(it))
-        || router
-            .state(THIS)
-            .service_at(room.domain())
-            .is_some_and(|it| !it.admits(from))
+        || super::rights::is_excluded(router, from, room)
         || super::remote::is_shut_out(router, room.domain(), from)
     {
         return Err(StanzaCondition::Forbidden);

@@ -13,9 +13,9 @@ use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
 
 /// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
-const REASON_BYTES: usize = 1023;
+pub(super) const REASON_BYTES: usize = 1023;
 /// The most stanzas that one request to change lists may cause.
-const TOLD: usize = 128 * 1024;
+pub(super) const TOLD: usize = 128 * 1024;
 /// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the occupant out.
 const OUTSIDERS_PART: u64 = 16;
 
@@ -128,9 +128,14 @@ pub(super) fn guard_changes(
             *new < Affiliation::Owner && cx.state(THIS).owns_all(request.room, address)
         }
     };
+    let root = find_room(cx, cx.state(THIS).root(request.room));
+    let listing = root
+        .filter(|_| cx.level() >= Level::ROOM_LIST_EDITS)
+        .unwrap_or(room);
+
     if changes.iter().any(lowers_owner_of_all) {
         Err(StanzaCondition::NotAllowed)
-    } else if has_owner_after(room, &[]) && !has_owner_after(room, changes) {
+    } else if has_owner_after(listing, &[]) && !has_owner_after(listing, changes) {
         Err(StanzaCondition::Conflict)
     } else if fan_out(room, changes) > TOLD {
         Err(cx.exceeds("The request changes too many occupants at once"))

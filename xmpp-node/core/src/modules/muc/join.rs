@@ -16,14 +16,16 @@ use super::extension::{RoomEvent, Traits, affiliate, emit};
 use super::guards::{admitted_as, has_guards, is_banned};
 use super::history::{HistoryEntry, Wanted};
 use super::presence::{introduction, presence_in_room};
+use super::settings::TEXT_BYTES;
 use super::shared_nicks::{Recipient, put_client, shares_nick};
 use super::{
     Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
     change_room, destroyed_rooms, find_occupant, find_room,
 };
-use super::{remote, shares, stored_history};
+use super::{extras, remote, shares, stored_history};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, MAX_PART_BYTES};
+use crate::module::Fact;
 use crate::ns;
 use crate::router::{Effects, Level, Party, Router, Session};
 use crate::stanza::{Kind, RoutedStanza};
@@ -192,11 +194,54 @@ fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), St
     if !service.is_some_and(|it| it.may_create(cx, &request.from)) {
         return Err(StanzaCondition::NotAllowed);
     }
+    if creation_obstacle(cx, request).is_some() {
+        return Err(StanzaCondition::NotAcceptable);
+    }
+
     let creator = shares::party_at(cx, request.room, &request.from);
     shares::claim_room(cx, &creator, shares::priority(cx, request.room))?;
     put_new_room(cx, request.room, Traits::default(), creator);
     shares::set_affiliation(cx, request.room, request.bare(), Affiliation::Owner);
+    if let Some(password) = first_password(cx, request) {
+        change_room(cx, request.room, |room| room.settings.password = password);
+    }
     Ok(())
+}
+
+/// Why a join cannot create the room that it asks for.
+pub(super) fn creation_obstacle(
+    router: &Router,
+    request: &RoomRequest<'_>,
+) -> Option<&'static str> {
+    if router.confusable_room(request.room.as_str()).is_some() {
+        return Some(
+            "Many apps cannot tell this name from that of an existing room. Choose another name",
+        );
+    }
+
+    let password = first_password(router, request)?;
+    if router
+        .room_service_at(request.room.domain())?
+        .fixes("roomsecret")
+    {
+        return Some(
+            "This room service does not let owners set passwords. Create the room without one",
+        );
+    }
+    (password.len() > TEXT_BYTES).then_some("The password of a room may have at most 1023 bytes")
+}
+
+/// The password of a room that this join creates. Without it, a bookmark would bring a temporary
+/// room back unprotected. Only moderators lock a conference.
+fn first_password(router: &Router, request: &RoomRequest<'_>) -> Option<String> {
+    if router.level() < Level::CREATION_PASSWORD
+        || router.holds(Fact::Conferences(request.room.domain()))
+    {
+        return None;
+    }
+
+    let x = request.stanza.children().find(|it| it.is("x", ns::MUC))?;
+    x.text_of("password").filter(|it| !it.is_empty())
 }
 
 /// Adds a room that is not configured yet.
@@ -206,10 +251,9 @@ pub(super) fn put_new_room(
     traits: Traits,
     creator: Party,
 ) {
-    let policy = cx
-        .state(THIS)
-        .service_at(name.domain())
-        .map(|it| &it.policy);
+    let service = cx.state(THIS).service_at(name.domain());
+    let policy = service.map(|it| &it.policy);
+    let is_archived = service.is_none_or(|it| !it.unarchived);
     let room = Room {
         settings: policy.map(|it| it.defaults.clone()).unwrap_or_default(),
         traits,
@@ -220,6 +264,7 @@ pub(super) fn put_new_room(
     cx.change_state(THIS, |rooms| rooms.insert(name, room));
     destroyed_rooms::remove(cx, name);
     shares::set_creator(cx, name, creator);
+    extras::set_archived(cx, name, is_archived);
 }
 
 /// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.

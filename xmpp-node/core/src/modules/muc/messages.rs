@@ -105,6 +105,7 @@ fn handle_groupchat(
         && !(is_current && request.stanza.has_plain_child("thread"));
     let hint = |name: &str| is_current && request.stanza.has_child(name, ns::HINTS);
     let kept = (body || hint("store"))
+        && room.is_archived()
         && !room.traits.isolated
         && !hint("no-store")
         && !hint("no-permanent-store");

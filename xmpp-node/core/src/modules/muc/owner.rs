@@ -1,15 +1,18 @@
 //! Owners configure and destroy their rooms (XEP-0045, 10.1, 10.2 and 10.9).
 
-use super::admin::removed;
+use super::admin::{Change, change_affiliation};
 use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
-use super::departures::{end_if_empty, remove_full, remove_occupants, take_occupant};
+use super::departures::{end_if_empty, remove_full, take_occupant};
 use super::extension::{RoomEvent, emit};
-use super::guards::{admitted_as, has_guards};
-use super::shares;
+use super::guards::{guard_changes, has_guards};
+use super::privacy::Submission;
+use super::rights::Review;
+use super::settings::{ARCHIVING, archive_field, archive_switch};
 use super::{
     Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
     destroyed_rooms, find_room, may_replace,
 };
+use super::{extras, legacy, self_registered, shares};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
@@ -17,6 +20,7 @@ use crate::modules::incarnation;
 use crate::ns;
 use crate::router::{Effects, Level, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
+use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// Answers with the form that configures a room.
@@ -25,7 +29,12 @@ pub(super) fn show_settings(
     request: &RoomRequest<'_>,
 ) -> Result<Outcome, StanzaCondition> {
     let settings = settings_of_own(router, request)?;
-    let form = super::legacy::with_labels(router.level(), settings.form(router.level()))
+    let room = request.existing_room(router)?;
+    let has_switch = router.level() >= Level::ROOM_ARCHIVE_SWITCH;
+
+    let form = legacy::with_labels(router.level(), settings.form(router.level()))
+        .with(has_switch.then(|| archive_field(room.is_archived())))
+        .with(self_registered::fields(room))
         .with(router.room_fields(request.room));
     let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
     Ok(Outcome::Result(answer))
@@ -55,17 +64,7 @@ pub(super) fn handle_owner_iq(
     let form = query.children().find(|child| child.is("x", ns::FORM));
     let form = form.ok_or(StanzaCondition::BadRequest)?;
     match form.value("type").as_deref() {
-        Some("submit") => {
-            let service = cx.state(THIS).service_at(request.room.domain());
-            let new = old.changed(&form, service.map_or(&[], |it| &it.policy.fixed))?;
-            // Its owner ends with its session, and nobody else could end the room.
-            if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
-                return Err(StanzaCondition::NotAllowed);
-            }
-            may_replace(cx, request.room, old.cost(), new.cost())?;
-            let actor = request.own_nick(cx).unwrap_or_default().to_owned();
-            configure_room(cx, request.room, &old, new, &actor);
-        }
+        Some("submit") => return submit(cx, request, &old, &form),
         // A room whose creator does not want it ends.
         Some("cancel") => {
             let locked = find_room(cx, request.room).is_some_and(|room| room.locked);
@@ -74,6 +73,61 @@ pub(super) fn handle_owner_iq(
             }
         }
         _ => return Err(StanzaCondition::BadRequest),
+    }
+    Ok(Outcome::Result(Xml::default()))
+}
+
+/// Applies the whole form of an owner, or nothing.
+fn submit(
+    cx: &mut Effects<'_>,
+    request: &RoomRequest<'_>,
+    old: &RoomSettings,
+    form: &Child<'_>,
+) -> Result<Outcome, StanzaCondition> {
+    let room = request.existing_room(cx)?;
+    let service = cx.state(THIS).service_at(request.room.domain());
+    let new = old.changed(form, service.map_or(&[], |it| &it.policy.fixed))?;
+    let mut is_archived = room.is_archived();
+    if cx.level() >= Level::ROOM_ARCHIVE_SWITCH && !service.is_some_and(|it| it.fixes(ARCHIVING)) {
+        is_archived = archive_switch(form)?.unwrap_or(is_archived);
+    }
+
+    let submission = Submission {
+        form,
+        sender: request.bare(),
+        room,
+        new: &new,
+        is_archived,
+    };
+    if cx.level() >= Level::UNMET_PRIVACY_FIELDS
+        && let Some(text) = submission.objection()?
+    {
+        let error = request
+            .stanza
+            .error_reply(StanzaCondition::NotAcceptable, Some(&text));
+        return Ok(error.map_or(Outcome::Discarded, Outcome::Bounce));
+    }
+    // Its owner ends with its session, and nobody else could end the room.
+    if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
+        return Err(StanzaCondition::NotAllowed);
+    }
+    may_replace(cx, request.room, old.cost(), new.cost())?;
+
+    let reviewed = self_registered::decisions(room, form);
+    let changes = reviewed
+        .iter()
+        .map(|(member, new)| Change::Affiliation(member.clone(), *new));
+    guard_changes(cx, request, &changes.collect::<Vec<_>>())?;
+
+    let actor = request.own_nick(cx).unwrap_or_default().to_owned();
+    let is_announced = old.codes_of_change(&new).contains(&104);
+    let has_switched = extras::set_archived(cx, request.room, is_archived);
+    configure_room(cx, request.room, old, new, &actor);
+    if has_switched && !is_announced {
+        announce_settings(cx, request.room, &[104]);
+    }
+    for (member, new) in reviewed {
+        change_affiliation(cx, request.room, &member, new, (&actor, ""));
     }
     Ok(Outcome::Result(Xml::default()))
 }
@@ -107,21 +161,16 @@ pub(super) fn configure_room(
 ) {
     let codes = old.codes_of_change(&new);
     let closes = new.members_only && !old.members_only;
+    let review = Review::begin(cx, name, |_| true);
     let locked = change_room(cx, name, |room| {
         room.settings = new;
         std::mem::take(&mut room.locked)
     });
     emit(cx, name, RoomEvent::Configured { actor });
-    if closes {
-        let occupants = find_room(cx, name)
-            .into_iter()
-            .flat_map(|it| it.occupants.iter());
-        let strangers =
-            occupants.filter(|(_, it)| admitted_as(cx, name, &it.address) < Affiliation::Member);
-        let strangers = strangers
-            .map(|(nick, _)| removed(nick, 322, ("", "")))
-            .collect();
-        remove_occupants(cx, name, strangers);
+
+    review.finish(cx, None, ("", ""));
+    if closes && cx.level() < Level::OCCUPANT_REVIEW {
+        legacy::remove_strangers(cx, name);
     }
     if has_guards(cx) {
         end_if_empty(cx, name);
@@ -130,12 +179,17 @@ pub(super) fn configure_room(
     let is_announced =
         locked.is_some_and(|is_first| !is_first || cx.level() >= Level::FIRST_CONFIGURATION_NOTICE);
     if is_announced && !codes.is_empty() {
-        let payload = element("x").ns(ns::MUC_USER).child(statuses(&codes));
-        let attributes = [("from", name.as_str()), ("type", "groupchat")];
-        let message = RoutedStanza::made(Kind::Message, &attributes, &payload);
-        let full = broadcast_each(cx, name, |_, _, _| Some((0, message.clone())));
-        remove_full(cx, name, full);
+        announce_settings(cx, name, &codes);
     }
+}
+
+/// Tells all occupants that the settings have changed (XEP-0045, 10.2.1).
+pub(super) fn announce_settings(cx: &mut Effects<'_>, name: BareJid<'_>, codes: &[u16]) {
+    let payload = element("x").ns(ns::MUC_USER).child(statuses(codes));
+    let attributes = [("from", name.as_str()), ("type", "groupchat")];
+    let message = RoutedStanza::made(Kind::Message, &attributes, &payload);
+    let full = broadcast_each(cx, name, |_, _, _| Some((0, message.clone())));
+    remove_full(cx, name, full);
 }
 
 /// Destroys a room, and tells each occupant. `destroy` is the element that says why (XEP-0045, 10.9).

@@ -1,5 +1,6 @@
 //! The errors by which a room refuses a stanza.
 
+use super::join::creation_obstacle;
 use super::{RoomRequest, destroyed_rooms, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{Jid, percent_encoded};
@@ -75,6 +76,7 @@ pub(super) fn refusal_text(
         {
             Some("A nick must have a visible character")
         }
+        (StanzaCondition::NotAcceptable, None) => creation_obstacle(router, request),
         _ => None,
     }
 }

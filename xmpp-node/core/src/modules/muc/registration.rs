@@ -1,8 +1,8 @@
 //! Users register with a room and reserve a nick there (XEP-0045, 7.10 and 7.12; XEP-0077).
 //!
-//! Nobody else can use a reserved nick. A user who registers becomes a member, if the room is open
-//! to everybody; in other rooms a user can reserve a nick only after an admin has made that user a
-//! member. A nick stays reserved as long as the affiliation lasts. Anonymous users reserve none.
+//! Nobody else can use a reserved nick. Only members, admins and owners can register, and a nick stays
+//! reserved as long as the affiliation lasts. Anonymous users reserve none. Below
+//! [`Level::REGISTRATION_FOR_MEMBERS`], anybody can register with an open room, and becomes a member.
 //!
 //! A member who removes the registration ceases to be one. Admins and owners only release their nicks.
 
@@ -124,7 +124,9 @@ fn room_for_registration<'a>(
     request: &RoomRequest<'_>,
 ) -> Result<&'a Room, StanzaCondition> {
     let room = known_room(router, request)?;
-    let open = !room.settings.members_only && !room.settings.moderated;
+    let open = router.level() < Level::REGISTRATION_FOR_MEMBERS
+        && !room.settings.members_only
+        && !room.settings.moderated;
     let inside = request.own_nick(router).is_some();
     let lacks_password = has_guards(router) && !inside && !room.settings.password.is_empty();
     match request.affiliation(router) {

@@ -97,7 +97,7 @@ pub(super) fn claim_affiliation(
     let members = members.filter(|(_, it)| **it == Affiliation::Member);
     let members = members.map(|(jid, it)| {
         let domain = jid.rsplit('@').next().unwrap_or_default();
-        (domain, super::room::cost(jid, it).max(average))
+        (domain, super::counted::cost(jid, it).max(average))
     });
     let (own, all) = count(cx, &request.from, members);
     match own >= AFFILIATION_BYTES / 4 || all >= AFFILIATION_BYTES / 2 {

@@ -1,21 +1,16 @@
 //! Moves the affiliations, the reserved nicks and the created rooms of a renamed user.
 
 use super::admin::announce_affiliation;
-use super::{Affiliation, RoomService, THIS, change_room, find_room, shares};
+use super::{
+    Affiliation, RoomService, THIS, change_room, extras, find_room, self_registered, shares,
+};
 use crate::jid::{BareJid, Jid};
 use crate::module::RenameObstacle;
 use crate::router::{Effects, Router};
 
 /// The settings of a service do not follow a rename: an operator would restore the old name, and a newcomer would get its privileges.
 pub(super) fn obstacle(router: &Router, user: BareJid<'_>) -> Option<RenameObstacle> {
-    let names_user = |it: &&RoomService| {
-        let mut named = it
-            .owners
-            .iter()
-            .chain(&it.creators)
-            .chain(&it.policy.senders);
-        named.any(|it| it == user.as_str())
-    };
+    let names_user = |it: &&RoomService| it.listed().any(|it| it == user.as_str());
     let service = router.state(THIS).services().find(names_user)?;
     Some(RenameObstacle::RoomService(service.domain.clone()))
 }
@@ -56,6 +51,10 @@ fn move_affiliation(cx: &mut Effects<'_>, room: BareJid<'_>, old: &str, new: &st
         _ => own,
     };
     let nick = found.nick_reserved_for(old).map(str::to_owned);
+    let reason = found.ban_reasons().get(old).cloned();
+    let is_unreviewed = found.extras.unreviewed.contains_key(old)
+        && found.affiliations.get(new) < Some(&Affiliation::Member);
+
     let changes = [(old, Affiliation::None), (new, affiliation)];
     for (jid, affiliation) in changes {
         shares::set_affiliation(cx, room, jid, affiliation);
@@ -63,6 +62,13 @@ fn move_affiliation(cx: &mut Effects<'_>, room: BareJid<'_>, old: &str, new: &st
     if let Some(nick) = nick {
         change_room(cx, room, |it| it.reserve(&nick, new));
     }
+    if let Some(reason) = reason {
+        extras::set_ban_reason(cx, room, new, &reason);
+    }
+    if is_unreviewed {
+        self_registered::mark(cx, room, new);
+    }
+
     for (jid, affiliation) in changes {
         if !cx.state(THIS).owns_all(room, jid) {
             announce_affiliation(cx, room, jid, affiliation, "");

@@ -1,18 +1,16 @@
 //! A room and its occupants. Has no side effects.
 
-use std::collections::BTreeMap;
-use std::ops::Deref;
 use std::sync::OnceLock;
 
 use super::extension::Admission;
+use super::extras::Extras;
 use super::history::{History, HistoryEntry};
 use super::shared_nicks::Client;
-use super::{Affiliation, OCCUPANTS, Role, RoomSettings, Traits};
+use super::{Affiliation, Counted, Counts, OCCUPANTS, Role, RoomSettings, Traits};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap, Level, SessionId, checksum,
-    checksum_numbers,
+    ChecksumHasher, ChecksumInput, Checksummed, Level, SessionId, checksum, checksum_numbers,
 };
 use crate::stanza::RoutedStanza;
 
@@ -23,8 +21,6 @@ const LOCKED_MS: u64 = 60_000;
 const RESERVED: usize = 20;
 /// The bytes that a room counts for in addition to its content.
 const ROOM_OVERHEAD: u64 = 512;
-/// The bytes that an entry of a list counts for in addition to its text.
-const ENTRY_OVERHEAD: u64 = 96;
 
 /// A chat room.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -46,6 +42,7 @@ pub struct Room {
     pub(crate) history: History,
     /// What another module has decided about it.
     pub traits: Traits,
+    pub(crate) extras: Extras,
 }
 
 /// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and `presence` are those of
@@ -125,12 +122,6 @@ impl Occupant {
     }
 }
 
-/// What is kept in a list of a room.
-pub trait Counts {
-    /// The bytes of an entry beside its key.
-    fn bytes(&self) -> usize;
-}
-
 impl Counts for Occupant {
     fn bytes(&self) -> usize {
         // The address is also in the index of all places.
@@ -148,12 +139,6 @@ impl Counts for Occupant {
 impl Counts for Affiliation {
     fn bytes(&self) -> usize {
         0
-    }
-}
-
-impl Counts for String {
-    fn bytes(&self) -> usize {
-        self.len()
     }
 }
 
@@ -178,67 +163,6 @@ impl ChecksumInput for Occupant {
     }
 }
 
-/// A list that knows how many bytes it counts for.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Counted<V> {
-    map: ChecksummedMap<String, V>,
-    bytes: u64,
-}
-
-impl<V> Default for Counted<V> {
-    fn default() -> Self {
-        Self {
-            map: ChecksummedMap::default(),
-            bytes: 0,
-        }
-    }
-}
-
-impl<V: Counts + ChecksumInput> Counted<V> {
-    /// The bytes that all entries count for.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.bytes
-    }
-
-    pub(crate) fn checksum(&self) -> u64 {
-        self.map.checksum()
-    }
-
-    pub(crate) fn insert(&mut self, key: &str, value: V) {
-        self.remove(key);
-        self.bytes += cost(key, &value);
-        self.map.insert(key.to_owned(), value);
-    }
-
-    pub(crate) fn remove(&mut self, key: &str) -> Option<V> {
-        let old = self.map.remove(key)?;
-        self.bytes -= cost(key, &old);
-        Some(old)
-    }
-}
-
-pub(super) fn cost(key: &str, value: &impl Counts) -> u64 {
-    (key.len() + value.bytes()) as u64 + ENTRY_OVERHEAD
-}
-
-impl<V> Deref for Counted<V> {
-    type Target = BTreeMap<String, V>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.map
-    }
-}
-
-impl<V: Counts + ChecksumInput> FromIterator<(String, V)> for Counted<V> {
-    fn from_iter<I: IntoIterator<Item = (String, V)>>(entries: I) -> Self {
-        let mut new = Self::default();
-        for (key, value) in entries {
-            new.insert(&key, value);
-        }
-        new
-    }
-}
-
 impl Room {
     /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
     #[must_use]
@@ -252,7 +176,12 @@ impl Room {
         let subject = self.subject.as_ref().map_or(0, HistoryEntry::cost);
         let people =
             self.occupants.bytes() + self.affiliations.bytes() + self.reserved_nicks.bytes();
-        self.settings.cost() + subject + people + self.history.bytes() + ROOM_OVERHEAD
+        self.settings.cost()
+            + subject
+            + people
+            + self.history.bytes()
+            + self.extras.bytes()
+            + ROOM_OVERHEAD
     }
 
     /// Stands for the room in the digest.
@@ -267,6 +196,7 @@ impl Room {
             subject,
             history,
             traits,
+            extras,
         } = self;
         let Traits {
             parent,
@@ -278,7 +208,7 @@ impl Room {
             ^ u64::from(*isolated)
             ^ u64::from(*pinned) << 1;
         checksum_numbers([
-            checksum(settings) ^ traits,
+            checksum(settings) ^ traits ^ extras.checksum(),
             u64::from(*locked),
             *created,
             occupants.checksum(),
@@ -305,6 +235,7 @@ impl Room {
     /// Changes an affiliation. Without one, an address has no reserved nick either.
     pub(super) fn affiliate(&mut self, address: &str, new: Affiliation) {
         self.affiliations.remove(address);
+        self.extras.follow(address, new);
         if new != Affiliation::None {
             self.affiliations.insert(address, new);
         }

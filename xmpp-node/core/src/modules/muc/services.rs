@@ -29,6 +29,9 @@ pub struct RoomService {
     /// Stored apart, since released snapshots and digests have no place for it.
     #[serde(skip)]
     pub policy: ServicePolicy,
+    /// Whether new rooms have their archive turned off. It is stored apart too.
+    #[serde(skip)]
+    pub unarchived: bool,
 }
 
 /// The rules of a service that came with level 5.
@@ -58,6 +61,7 @@ impl RoomService {
             creators: owned(creators),
             owners: owned(owners),
             policy: ServicePolicy::default(),
+            unarchived: false,
         }
     }
 
@@ -67,6 +71,19 @@ impl RoomService {
         let (before, after) = self.policy.wildcard.as_ref()?.split_once('*')?;
         let label = domain.strip_prefix(before)?.strip_suffix(after)?;
         (!label.is_empty() && !label.contains('.')).then_some(label)
+    }
+
+    /// Its owners, creators and senders.
+    pub(super) fn listed(&self) -> impl Iterator<Item = &String> {
+        self.owners
+            .iter()
+            .chain(&self.creators)
+            .chain(&self.policy.senders)
+    }
+
+    /// Whether owners cannot change this field, which is named without `muc#roomconfig_`.
+    pub(super) fn fixes(&self, field: &str) -> bool {
+        self.policy.fixed.iter().any(|it| it == field)
     }
 
     pub(in crate::modules) fn is_owner(&self, bare: &str) -> bool {

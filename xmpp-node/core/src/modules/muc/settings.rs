@@ -12,7 +12,9 @@ use crate::router::{ChecksumHasher, ChecksumInput, Level};
 use crate::tag::Child;
 
 /// The longest name, description or password of a room, in bytes.
-const TEXT_BYTES: usize = 1023;
+pub(super) const TEXT_BYTES: usize = 1023;
+/// The name of the archive switch after `muc#roomconfig_`.
+pub(super) const ARCHIVING: &str = "enablearchiving";
 /// The numbers of occupants that the form offers.
 const SIZES: [u32; 9] = [2, 10, 20, 30, 50, 100, 200, 500, OCCUPANTS];
 
@@ -271,7 +273,7 @@ impl RoomSettings {
                     new.private_messages = *role;
                 }
                 "presencebroadcast" => new.silent_roles = silent_roles(form)?,
-                // Unknown fields are those of other servers.
+                // Unknown fields are those of other servers: see `privacy`.
                 _ => {
                     if let Some((_, _, setting)) =
                         SWITCHES.iter().find(|(known, ..)| *known == name)
@@ -310,6 +312,37 @@ impl RoomSettings {
     }
 }
 
+/// The field of the archive switch.
+pub(super) fn archive_field(is_archived: bool) -> Field {
+    Field::boolean(
+        format!("muc#roomconfig_{ARCHIVING}"),
+        "Store Messages on the Server?",
+        is_archived,
+    )
+}
+
+/// Whether a form turns the archive on or off. `mam` is ejabberd's name for the field.
+pub(super) fn archive_switch(form: &Child<'_>) -> Result<Option<bool>, StanzaCondition> {
+    let mut wanted = None;
+    for (var, value) in DataForm::read(form).values() {
+        let name = var.strip_prefix("muc#roomconfig_").unwrap_or(var);
+        // Some libraries send the fields that they have not filled in, without a value.
+        if matches!(name, ARCHIVING | "mam") && !value.is_empty() {
+            wanted = Some(switch(value)? && wanted != Some(false));
+        }
+    }
+    Ok(wanted)
+}
+
+/// All values of a field.
+pub(super) fn values_of(form: &Child<'_>, var: &str) -> impl Iterator<Item = String> {
+    form.children()
+        .filter(move |field| field.value("var").as_deref() == Some(var))
+        .flat_map(|field| field.children())
+        .filter(|value| value.name == "value")
+        .map(|value| value.text())
+}
+
 fn short(value: &str) -> Result<String, StanzaCondition> {
     match value.len() {
         ..=TEXT_BYTES => Ok(value.to_owned()),
@@ -338,14 +371,8 @@ fn most(value: &str) -> Result<u32, StanzaCondition> {
 
 /// The roles that a form leaves out of those whose presences everybody gets.
 fn silent_roles(form: &Child<'_>) -> Result<Vec<Role>, StanzaCondition> {
-    let wanted = |field: &Child<'_>| {
-        field.value("var").as_deref() == Some("muc#roomconfig_presencebroadcast")
-    };
-    let fields = form.children().filter(wanted);
-    let values = fields.flat_map(|field| field.children());
-    let shown: Option<Vec<Role>> = values
-        .filter(|value| value.name == "value")
-        .map(|value| Role::from_name(&value.text()))
+    let shown: Option<Vec<Role>> = values_of(form, "muc#roomconfig_presencebroadcast")
+        .map(|it| Role::from_name(&it))
         .collect();
     let shown = shown.ok_or(StanzaCondition::NotAcceptable)?;
     let silent = ROLES.iter().map(|(role, _)| *role);

@@ -109,7 +109,7 @@ fn kept_bytes(room: &Room) -> u64 {
 fn seat(router: &Router, nick: &str, occupant: &Occupant) -> (Party, u64) {
     (
         router.party_of(&occupant.address),
-        super::room::cost(nick, occupant),
+        super::counted::cost(nick, occupant),
     )
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::deferred_leaves::DeferredLeave;
+use super::extras::Extras;
 use super::history::{History, HistoryEntry};
 use super::room::Introduction;
 use super::shared_nicks::Client;
@@ -15,7 +16,7 @@ use super::{
     Affiliation, Occupant, Role, Room, RoomService, RoomSettings, Rooms, ServicePolicy, Traits,
 };
 use crate::jid::Jid;
-use crate::router::{Sequence, SessionId};
+use crate::router::{Added, Level, Sequence, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
 impl Serialize for Rooms {
@@ -62,6 +63,7 @@ struct StoredRoom {
     reserved_nicks: Vec<(String, String)>,
     subject: Option<StoredHistoryEntry>,
     history: Vec<StoredHistoryEntry>,
+    extras: Extras,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -103,6 +105,8 @@ pub(crate) struct StoredSharedNicks(BTreeMap<(String, String), Vec<StoredClient>
 pub(crate) struct Additions {
     services: Vec<(RoomService, ServicePolicy)>,
     traits: BTreeMap<String, Traits>,
+    /// The domains of the services whose new rooms are not archived.
+    unarchived: Added<{ Level::ROOM_ARCHIVE_SWITCH.0 }, Vec<String>>,
 }
 
 impl Additions {
@@ -110,7 +114,16 @@ impl Additions {
         let special = rooms
             .iter()
             .filter(|(_, room)| room.traits != Traits::default());
+
+        // No service has the setting below its level.
+        let mut unarchived = Self::default().unarchived;
+        if let Some(domains) = unarchived.get_mut(Level::NEWEST) {
+            let services = rooms.services().filter(|it| it.unarchived);
+            domains.extend(services.map(|it| it.domain.clone()));
+        }
+
         Self {
+            unarchived,
             services: rooms
                 .services()
                 .map(|it| (it.clone(), it.policy.clone()))
@@ -223,6 +236,7 @@ impl StoredRoom {
                 .collect(),
             subject: room.subject.as_ref().map(StoredHistoryEntry::new),
             history: room.history.iter().map(StoredHistoryEntry::new).collect(),
+            extras: room.extras.clone(),
         }
     }
 }
@@ -279,6 +293,7 @@ impl StoredRooms {
                 reserved_nicks: outline.reserved_nicks.into_iter().collect(),
                 subject: outline.subject.map(StoredHistoryEntry::restored),
                 history,
+                extras: outline.extras,
                 traits: additions.traits.remove(&name).unwrap_or_default(),
             };
             (name, room)
@@ -289,7 +304,12 @@ impl StoredRooms {
         let mut rooms = Rooms::default();
         (rooms.service, rooms.departed) = (self.service, departed.collect());
         for (service, policy) in additions.services {
-            let service = RoomService { policy, ..service };
+            let unarchived = additions.unarchived.contains(&service.domain);
+            let service = RoomService {
+                policy,
+                unarchived,
+                ..service
+            };
             match rooms.domain() == Some(&service.domain) {
                 true => rooms.service = Some(service),
                 false => drop(rooms.further.insert(service.domain.clone(), service)),

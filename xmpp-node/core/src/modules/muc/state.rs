@@ -66,6 +66,14 @@ impl Rooms {
         self.map.iter().map(|(jid, it)| (jid, &**it))
     }
 
+    pub(super) fn confusable_with(&self, room: BareJid<'_>) -> Option<Jid> {
+        self.map.confusable_with(room)
+    }
+
+    pub(super) fn irregular(&self) -> impl Iterator<Item = (BareJid<'_>, Option<Jid>)> {
+        self.map.irregular()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.map.len()
     }
@@ -192,6 +200,22 @@ impl Rooms {
     /// The rooms in which a bare JID has an affiliation.
     pub(super) fn affiliated_with(&self, address: &str) -> BTreeSet<Jid> {
         self.affiliated.get(address).cloned().unwrap_or_default()
+    }
+
+    /// All bare JIDs and domains that have an affiliation.
+    pub(super) fn affiliated_addresses(&self) -> impl Iterator<Item = &String> {
+        self.affiliated.iter().map(|(address, _)| address)
+    }
+
+    /// Whether a service lists a bare JID, or a room has it as a member, admin or owner.
+    pub(super) fn grants_rights_to(&self, address: &str) -> bool {
+        let rooms = self.affiliated.get(address).into_iter().flatten();
+        let mut rooms = rooms.filter_map(Jid::entity);
+        rooms.any(|it| self.affiliation(it, address) >= Affiliation::Member)
+            || self
+                .services()
+                .flat_map(RoomService::listed)
+                .any(|it| it == address)
     }
 
     fn index_affiliation(&mut self, address: &str, room: BareJid<'_>, has_one: bool) {

@@ -37,6 +37,21 @@ const FIXED: [(&str, &[&str]); 7] = [
     ("pubsub#purge_offline", &["0", "false"]),
     ("pubsub#subscribe", &["1", "true"]),
 ];
+/// Those of them that control access or erasure, so that another value is refused with this text.
+const BINDING: [(&str, &str); 3] = [
+    (
+        "pubsub#publish_model",
+        "pubsub#publish_model must be publishers",
+    ),
+    (
+        "pubsub#purge_offline",
+        "pubsub#purge_offline must be false; use pubsub#item_expire or pubsub#persist_items",
+    ),
+    (
+        "pubsub#subscribe",
+        "pubsub#subscribe must be true; to keep others out, use pubsub#access_model",
+    ),
+];
 
 /// An access model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -172,8 +187,19 @@ impl Config {
         for field in fields.filter(|it| it.name == "field") {
             let values = field.children().filter(|it| it.name == "value");
             let values: Vec<String> = values.map(|it| it.text()).collect();
-            if !new.set(level, &field.value("var").unwrap_or_default(), values)? && is_precondition
+            let var = field.value("var").unwrap_or_default();
+            let has_value = values.iter().any(|it| !it.is_empty());
+            if new.set(level, &var, values)? {
+                continue;
+            }
+
+            if level >= Level::UNMET_PRIVACY_FIELDS
+                && has_value
+                && let Some(text) = named(&BINDING, &var)
             {
+                return Err(PepError::unacceptable(text));
+            }
+            if is_precondition {
                 return Err(PepError::unacceptable(
                     "the options have a field that the node's form lacks",
                 ));

@@ -6,7 +6,7 @@
 //! | `groupchat` from a room at a bridge or another server | the addressed one |
 //! | a private message from a room at another server | the addressed one, while it has a session |
 //! | in a local room | those in the room |
-//! | in a private group | also those of members that have no session, and all of each member who has no client in the room |
+//! | in a private group | also those of members that have no session, and all of each member who has no client in the room, if they may read its archive |
 //!
 //! Bounds: a room has a limited number of affiliations. The interval for an absent member grows by [`MEMBER_INTERVAL`] with each member,
 //! so a busy group of any size causes about ten notifications per second for them.
@@ -21,7 +21,7 @@ use crate::module::Message;
 use crate::modules::muc::{self, Affiliation, Room};
 use crate::modules::{blocking, presence};
 use crate::ns;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Level, Router};
 use crate::stanza::RoutedStanza;
 
 /// In milliseconds.
@@ -43,7 +43,7 @@ pub(super) fn notify(cx: &mut Effects<'_>, Message { to, author, stanza }: Messa
         return;
     };
     let recipients = match (author, muc::find_room(cx, to)) {
-        (Some(author), Some(room)) => in_room(cx, room, author, (stanza, &message)),
+        (Some(author), Some(room)) => in_room(cx, (to, room), author, (stanza, &message)),
         (Some(_), None) => Vec::new(),
         (None, _) => of_user(cx, to, (stanza, &message)),
     };
@@ -87,7 +87,7 @@ fn of_user(
 
 fn in_room(
     router: &Router,
-    room: &Room,
+    (name, room): (BareJid<'_>, &Room),
     (nick, author): (&str, &Jid),
     (stanza, message): (&RoutedStanza, &Content),
 ) -> Vec<Recipient> {
@@ -117,7 +117,11 @@ fn in_room(
         };
         let interval = INTERVAL.max(members().count() as u64 * MEMBER_INTERVAL);
         let users = members().filter_map(|(jid, _)| BareJid::of(jid));
-        for user in users.filter(|it| is_wanted(*it)) {
+        let may_read = |user: BareJid<'_>| {
+            router.level() < Level::OCCUPANT_REVIEW
+                || muc::may_read(router, &user.to_jid(), name).is_ok()
+        };
+        for user in users.filter(|it| is_wanted(*it) && may_read(*it)) {
             let account = router.account(user);
             let account = account.filter(|_| present.contains(user.as_str()));
             let devices = of(router, user).iter();
@@ -135,6 +139,7 @@ fn reaches_absent_members(room: &Room, stanza: &RoutedStanza) -> bool {
     room.settings.members_only
         && room.settings.persistent
         && room.settings.password.is_empty()
+        && room.is_archived()
         && !room.traits.isolated
         && !hints.iter().any(|it| stanza.has_child(it, ns::HINTS))
 }

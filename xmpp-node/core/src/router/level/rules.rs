@@ -287,6 +287,22 @@ impl Level {
     pub const BUCKET_STYLE: Self = V0_5;
     /// Imports remember what they have withdrawn, and can refuse to give it back.
     pub const WITHDRAWN_ACCESS: Self = V0_5;
+    /// Every change of rights in a room applies to its occupants and its push recipients.
+    pub const OCCUPANT_REVIEW: Self = V0_5;
+    /// Registering a nick with a room needs a membership, and grants none.
+    pub const REGISTRATION_FOR_MEMBERS: Self = V0_5;
+    /// The password of the join that creates a room becomes the room's.
+    pub const CREATION_PASSWORD: Self = V0_5;
+    /// The archive of a room can be turned off.
+    pub const ROOM_ARCHIVE_SWITCH: Self = V0_5;
+    /// Rooms store the reasons of bans.
+    pub const BAN_REASONS: Self = V0_5;
+    /// The form of a room or PEP node is refused if it asks for a protection that it would not get.
+    pub const UNMET_PRIVACY_FIELDS: Self = V0_5;
+    /// A change of a room's lists may repeat roles and replace the last owner; a self-ban is a conflict.
+    pub const ROOM_LIST_EDITS: Self = V0_5;
+    /// Room services and rooms forget removed users and domains.
+    pub const ROOM_SERVICE_CLEANUP: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.

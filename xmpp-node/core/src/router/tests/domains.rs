@@ -192,9 +192,10 @@ fn a_service_has_its_own_senders_creators_defaults_and_fixed_settings() {
     let policy = ServicePolicy {
         defaults: RoomSettings {
             shows_addresses: true,
+            public: false,
             ..RoomSettings::default()
         },
-        fixed: vec!["whois".to_owned()],
+        fixed: vec!["publicroom".to_owned()],
         senders: vec![DOMAIN.to_owned(), "other.test".to_owned()],
         ..tenants("rooms.*.test")
     };
@@ -224,7 +225,7 @@ fn a_service_has_its_own_senders_creators_defaults_and_fixed_settings() {
     let form = format!(
         "<query xmlns='{}'><x xmlns='jabber:x:data' type='submit'>{}{}</x></query>",
         ns::MUC_OWNER,
-        field("whois", "moderators"),
+        field("publicroom", "1"),
         field("roomname", "Hall")
     );
     clients.ask("bob", "set", "hall@rooms.test", &form);
@@ -234,7 +235,7 @@ fn a_service_has_its_own_senders_creators_defaults_and_fixed_settings() {
         .room("hall@rooms.test")
         .expect("there")
         .settings;
-    assert_eq!((settings.shows_addresses, &*settings.name), (true, "Hall"));
+    assert_eq!((settings.public, &*settings.name), (false, "Hall"));
 }
 
 #[test]

@@ -228,7 +228,7 @@ fn affiliations_bans_and_reserved_nicks_follow() {
     place.configure("ann", &[("whois", "anyone")]);
     place.administrate(
         "ann",
-        "<item jid='cat@example.test' affiliation='outcast'/>",
+        "<item jid='cat@example.test' affiliation='outcast'><reason>spam</reason></item>",
     );
     place.administrate("ann", "<item jid='kit@example.test' affiliation='member'/>");
     let register = "<query xmlns='jabber:iq:register'><username>boss</username></query>";
@@ -251,6 +251,10 @@ fn affiliations_bans_and_reserved_nicks_follow() {
         ]
     );
     assert_eq!(room.reserved_nicks["boss"], DAN);
+    assert_eq!(
+        *room.ban_reasons(),
+        [("kit@example.test".to_owned(), "spam".to_owned())].into()
+    );
     let told = queue(&place, "bob");
     assert!(
         told.contains(&format!("affiliation='owner' role='none' jid='{DAN}'")),

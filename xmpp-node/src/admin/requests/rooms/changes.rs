@@ -1,9 +1,9 @@
 //! Requests that create or change a chat room.
 
-use xmpp_core::modules::muc::{self, Affiliation, RoomChange};
+use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
-pub(super) use xmpp_transfer::rooms::{affiliation, changed, settings};
+pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::normalised;
 use crate::node::Node;
@@ -26,24 +26,18 @@ impl Node {
         let mut attempts = 1..=ATTEMPTS;
         loop {
             let change = self.room_change(&room, new, settings, affiliations)?;
-            let command = muc::Command::Put {
-                room: room.clone(),
-                change,
-            }
-            .into();
-            let refused = match self
-                .configure_at_level(&command, Level::ROOM_ADMINISTRATION)
-                .await
-            {
+            let (command, level) = self.room_command(room.clone(), change, settings);
+            let refused = match self.configure_at_level(&command.into(), level).await {
                 Ok(()) => return Ok(()),
                 Err(ConsensusError::Refused(refused)) => refused,
-                Err(error) => return Err(self.level_failure(error, Level::ROOM_ADMINISTRATION)),
+                Err(error) => return Err(self.level_failure(error, level)),
             };
             let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
             return Err(match refused {
                 ConfigureError::Changed if attempts.next().is_some() => continue,
                 ConfigureError::Exists => conflict(format!("name: room {room} already exists"))
                     .with_fix(format!("to change the room, run `xmpp room set {room}`")),
+                ConfigureError::Confusable => self.confusable_room(&room),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => conflict(
                     "one of these limits has been reached: the maximum number of rooms, 1000 affiliations per room, or the \
@@ -55,9 +49,54 @@ impl Node {
                     "remove unused affiliations or rooms, or raise spec.expectedUsers or \
                      spec.limits.budgets.muc of XmppCluster <cluster>",
                 )),
-                other => self.level_failure(ConsensusError::Refused(other), Level::ROOM_ADMINISTRATION),
+                other => self.level_failure(ConsensusError::Refused(other), level),
             });
         }
+    }
+
+    /// The command for a change, and the level that it needs.
+    fn room_command(
+        &self,
+        room: String,
+        change: RoomChange,
+        settings: &RoomSettings,
+    ) -> (muc::Command, Level) {
+        let archived = self.archive_switch(settings);
+        if archived.is_none() {
+            return (
+                muc::Command::Put { room, change },
+                Level::ROOM_ADMINISTRATION,
+            );
+        }
+
+        let extras = RoomExtras {
+            archived,
+            ..RoomExtras::default()
+        };
+        (
+            muc::Command::PutWithExtras {
+                room,
+                change,
+                extras,
+            },
+            Level::ROOM_ARCHIVE_SWITCH,
+        )
+    }
+
+    /// The archive switch that a command must carry. Below its level, every room is archived anyway.
+    pub(super) fn archive_switch(&self, settings: &RoomSettings) -> Option<bool> {
+        let has_switch = self.streams.applied.router().level() >= Level::ROOM_ARCHIVE_SWITCH;
+        settings.archived.filter(|is_on| has_switch || !is_on)
+    }
+
+    fn confusable_room(&self, name: &str) -> AdminError {
+        let other = self.streams.applied.router().confusable_room(name);
+        let other = other.map_or_else(|| "another room".to_owned(), |it| format!("the room {it}"));
+        AdminError::new(
+            ErrorCode::Conflict,
+            format!("name: many apps cannot tell {name} from {other}"),
+        )
+        .with_fix("choose another name")
     }
 
     fn room_change(
@@ -137,5 +176,13 @@ impl Node {
             settings,
             affiliations: changes,
         })
+    }
+}
+
+/// All settings but the password.
+pub(super) fn settings(of: &muc::RoomSettings, is_archived: bool) -> RoomSettings {
+    RoomSettings {
+        archived: Some(is_archived),
+        ..xmpp_transfer::rooms::settings(of)
     }
 }

@@ -38,9 +38,11 @@ impl Node {
             senders: all("senders", &wanted.senders)?,
             wildcard: wanted.wildcard.clone(),
         };
+        let archived = self.archive_switch(&wanted.defaults);
         let is_same = |it: &muc::RoomService| {
             (&it.domain, &it.creators, &it.owners, &it.policy)
                 == (&service.domain, &service.creators, &service.owners, &policy)
+                && archived.is_none_or(|is_on| is_on != it.unarchived)
         };
         let is_in_force = {
             let router = self.streams.applied.router();
@@ -49,12 +51,18 @@ impl Node {
         if is_in_force {
             return Ok(());
         }
-        let done = self
-            .configure_at_level(
-                &muc::Command::PutService(service.into(), policy).into(),
+
+        let (command, level) = match archived {
+            Some(is_on) => (
+                muc::Command::PutServiceWithArchive(service.into(), policy, is_on),
+                Level::ROOM_ARCHIVE_SWITCH,
+            ),
+            None => (
+                muc::Command::PutService(service.into(), policy),
                 Level::ROOM_SERVICES,
-            )
-            .await;
+            ),
+        };
+        let done = self.configure_at_level(&command.into(), level).await;
         done.map_err(|error| match (error, &wanted.wildcard) {
             (ConsensusError::Refused(ConfigureError::Exists), None) => {
                 taken("domain", &wanted.domain)
@@ -68,7 +76,7 @@ impl Node {
                 format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
             )
             .with_fix("remove a room service, or use one wildcard service for all tenants"),
-            (error, _) => self.level_failure(error, Level::ROOM_SERVICES),
+            (error, _) => self.level_failure(error, level),
         })
     }
 
@@ -129,7 +137,7 @@ pub(super) fn shown(service: &muc::RoomService) -> RoomService {
         creators: service.creators.clone(),
         owners: service.owners.clone(),
         senders,
-        defaults: changes::settings(&defaults),
+        defaults: changes::settings(&defaults, !service.unarchived),
         fixed,
         unlocked,
         wildcard,

@@ -14,7 +14,7 @@ type Switch = (
     fn(&mut RoomSettings) -> &mut Option<bool>,
 );
 
-const SWITCHES: [Switch; 8] = [
+const SWITCHES: [Switch; 9] = [
     ("settings.persistent", "Persistent", |it| &mut it.persistent),
     ("settings.public", "Publicly searchable", |it| {
         &mut it.public
@@ -39,6 +39,7 @@ const SWITCHES: [Switch; 8] = [
         |it| &mut it.allow_invites,
     ),
     ("settings.logged", "Public logging", |it| &mut it.logged),
+    ("settings.archived", "Store messages", |it| &mut it.archived),
 ];
 
 /// The roles that occupants have, from the highest down.

@@ -33,6 +33,27 @@ fn a_room_archives_under_the_delivered_id_and_names_real_jids_only_if_all_see_th
 }
 
 #[test]
+fn a_room_stores_nothing_while_its_archive_is_off() {
+    let mut chat = Chat::new();
+    let info = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
+    chat.chat("ann", "before");
+    for (value, stored) in [("0", &["before"][..]), ("1", &["before", "1"])] {
+        chat.heard("bob");
+        assert_eq!(chat.configure("ann", &[("enablearchiving", value)]), "");
+        chat.chat("ann", value);
+        assert_eq!(
+            chat.heard("bob"),
+            ["room:  104".to_owned(), format!("ann: {value}")]
+        );
+
+        assert_eq!(chat.query("cat", ROOM, &[], "").bodies, stored);
+        assert_eq!(chat.room().history.iter().count(), stored.len());
+        let features = chat.answer("ann", "get", ROOM, &info);
+        assert_eq!(features.contains("urn:xmpp:mam:2"), value == "1");
+    }
+}
+
+#[test]
 fn only_those_who_could_enter_a_room_read_its_archive() {
     let affiliation = |it: &str| format!("<item jid='cat@example.test' affiliation='{it}'/>");
     for (fields, item, may) in [

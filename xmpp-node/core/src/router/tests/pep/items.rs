@@ -371,3 +371,23 @@ fn errors_keep_their_released_texts_below_level_6() {
         assert!(error.contains(&format!(">{text}</text>")), "{error}");
     }
 }
+
+#[test]
+fn a_setting_of_access_or_erasure_is_applied_or_refused() {
+    let mut world = World::new();
+    world.publish("n", "1", &payload("1", 10), OPEN);
+    for (name, value, is_refused) in [
+        ("purge_offline", "1", true),
+        ("purge_offline", "0", false),
+        ("subscribe", "false", true),
+        ("publish_model", "open", true),
+        ("notify_config", "1", false),
+    ] {
+        let request = format!(
+            "<configure node='n'><x xmlns='jabber:x:data' type='submit'>\
+             <field var='pubsub#{name}'><value>{value}</value></field></x></configure>"
+        );
+        let expected = if is_refused { "not-acceptable" } else { "" };
+        assert_eq!(world.manage("set", &request), expected, "{name}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Which messages notify which devices.
 
 use super::*;
+use crate::modules::muc::ServicePolicy;
 
 /// Bob is a member of Ann's private group, and his session has ended.
 fn private_group(fields: &[(&str, &str)]) -> Place {
@@ -75,6 +76,7 @@ fn an_absent_user_is_notified_only_of_what_it_can_read_as_a_member() {
     for fields in [
         &[("membersonly", "0")][..],
         &[("persistentroom", "0")],
+        &[("enablearchiving", "0")],
         &[("passwordprotectedroom", "1"), ("roomsecret", "s")],
     ] {
         assert!(silent(&mut private_group(fields), ""), "{fields:?}");
@@ -144,5 +146,25 @@ fn the_messages_of_a_laptop_and_those_of_a_room_to_it_do_not_wake_the_phone() {
             requests.retain(|it| it.contains("<notification"));
             assert_eq!(requests.len(), expected, "{resource}");
         }
+    }
+}
+
+#[test]
+fn a_member_whom_the_service_excludes_is_not_notified_whether_it_sleeps_or_is_absent() {
+    for closed in [false, true] {
+        let mut place = private_group(&[]);
+        disconnect(&mut place, closed);
+        let senders = vec![format!("ann@{DOMAIN}")];
+        place.set_service(
+            &[],
+            ServicePolicy {
+                senders,
+                ..ServicePolicy::default()
+            },
+        );
+
+        place.chat("ann", "tea");
+        assert!(!place.room().occupants.contains_key("bob"));
+        assert_eq!(notified(&mut place).len(), 0);
     }
 }

@@ -47,7 +47,7 @@ fn each_change_needs_its_rank() {
         (
             "bob",
             "affiliation='outcast' jid='bob@example.test'",
-            "not-allowed",
+            "conflict",
         ),
         (
             "ann",

@@ -117,3 +117,30 @@ fn a_request_of_a_newcomer_never_comes_before_its_first_presence() {
     place.harness.router.condense(id(session("ann")), 0);
     assert_eq!(place.heard("ann")[1], "bob set");
 }
+
+#[test]
+fn each_of_a_crowd_is_told_at_once_that_it_has_lost_voice() {
+    const GUESTS: usize = 400;
+    let mut place = Place::with_room(&["ann"]);
+    // The joins are cheap while nobody sees them.
+    place.configure("ann", &[("presencebroadcast", "moderator")]);
+    for number in 0..GUESTS {
+        let join =
+            format!("<presence from='g{number}@a.{DOMAIN}/r' to='{ROOM}/g{number}'>{X}</presence>");
+        place.harness.send(1, BRIDGE, place.bridge, &[&join]);
+    }
+    place.configure("ann", &[("moderatedroom", "1")]);
+
+    let occupants = place.room().occupants.values();
+    assert_eq!(
+        occupants.filter(|it| it.role == Role::Visitor).count(),
+        GUESTS
+    );
+    let told = place.harness.queue(BRIDGE);
+    assert_eq!(
+        told.iter()
+            .filter(|it| it.contains("role='visitor'"))
+            .count(),
+        GUESTS
+    );
+}

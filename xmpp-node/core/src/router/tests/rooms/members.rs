@@ -97,8 +97,7 @@ fn xep_0045_9_3_every_change_of_an_absent_users_affiliation_is_announced() {
         announced(&mut place, "ann"),
         ["member", "admin", "outcast", "member", "none"]
     );
-    place.configure("ann", &[("membersonly", "0")]);
-    assert_eq!(register(&mut place, "dan", "<username>d</username>"), "");
+    affiliate(&mut place, "member");
     let remove = Command::RemoveUser { name: "dan" };
     place.harness.propose(1, &remove);
     assert_eq!(

@@ -338,6 +338,7 @@ fn occupants_whose_role_is_silent_are_seen_by_nobody_else() {
     };
     let form = shown(&["moderator", "participant"]);
     assert_eq!(place.answer("ann", "set", ROOM, &form), "");
+    place.administrate("ann", "<item nick='bob' role='participant'/>");
     place.forget();
     place.enter("cat");
     let cat = place.heard("cat");

@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn register(place: &mut Place, user: &str, nick: &str) -> String {
+pub(super) fn register(place: &mut Place, user: &str, nick: &str) -> String {
     let form = format!(
         "<query xmlns='{}'><x xmlns='jabber:x:data' type='submit'>\
          <field var='muc#register_roomnick'><value>{nick}</value></field></x></query>",
@@ -20,6 +20,8 @@ fn reserved(place: &mut Place, user: &str) -> String {
 fn a_reserved_nick_is_kept_for_its_owner() {
     let get = format!("<query xmlns='{}'/>", ns::REGISTER);
     let mut place = Place::with_room(&["ann", "cat"]);
+    place.set_affiliation("bob@example.test", "member");
+    place.set_affiliation("dan@example.test", "member");
     let form = place.answer("bob", "get", ROOM, &get);
     assert!(form.contains("muc#register_roomnick"), "{form}");
     assert_eq!(register(&mut place, "bob", "cat"), "conflict", "in use");
@@ -52,6 +54,7 @@ fn a_nick_is_free_again_when_its_owner_has_no_affiliation_any_more() {
     let remove = format!("<query xmlns='{}'><remove/></query>", ns::REGISTER);
     let mut place = Place::with_room(&["ann"]);
     for way in 0..3 {
+        place.set_affiliation("bob@example.test", "member");
         assert_eq!(register(&mut place, "bob", "b"), "", "{way}");
         assert_eq!(register(&mut place, "bob", "c"), "", "another nick");
         match way {

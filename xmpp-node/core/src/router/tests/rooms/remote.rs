@@ -452,8 +452,8 @@ fn other_servers_have_shares_of_the_places() {
 }
 
 #[test]
-fn one_server_registers_a_quarter_of_the_members() {
-    let mut place = Place::open(Limits::default());
+fn one_server_registers_a_quarter_of_the_members_at_level_6() {
+    let mut place = Place::open(Limits::default()).at_level(Level(6));
     let long = "n".repeat(1000);
     let mut registers = |number: usize, domain: &str| {
         let query = format!(
