@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::sleep;
 use tracing::warn;
+use xmpp_core::backoff;
 use xmpp_core::modules::upload::{Command, Deletion, Keys, uploads};
 use xmpp_node_api::status::NodeRole;
 
@@ -76,9 +77,9 @@ impl Files {
     }
 
     async fn delete_objects(&self) {
-        let (mut applied, mut pause) = (self.context.applied.index(), PERIOD);
+        let (mut applied, mut failures) = (self.context.applied.index(), 0);
         while applied.changed().await.is_ok() {
-            sleep(pause).await;
+            sleep(backoff::delay(PERIOD, MAX_PAUSE, failures)).await;
             let next = || {
                 uploads(&self.context.applied.router())
                     .deletions()
@@ -90,7 +91,7 @@ impl Files {
             {
                 if let Err(fault) = delete(&bucket, keys, deletion).await {
                     self.context.metrics.upload.deletion_failed();
-                    pause = MAX_PAUSE.min(pause * 2);
+                    failures += 1;
                     warn!(
                         fault,
                         "cannot delete files in the bucket; the leader will retry"
@@ -98,7 +99,7 @@ impl Files {
                     applied.mark_changed();
                     break;
                 }
-                pause = PERIOD;
+                failures = 0;
                 let request = self
                     .context
                     .proposals
