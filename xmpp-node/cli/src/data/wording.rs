@@ -3,23 +3,52 @@
 //! The kinds and reasons in a report are JSON keys, which released programs read, so they cannot be reworded. The text
 //! output translates them here instead.
 
+use xmpp_doctor::{Fix, Platform};
+
 /// The text for a key, which is a kind, a reason, or `kind: reason`. Unknown keys are unchanged.
 pub(super) fn shown(key: &str) -> String {
-    let translated = TEXTS.iter().find_map(|(pattern, text)| {
+    shown_on(&Platform::current(), key)
+}
+
+fn shown_on(platform: &Platform, key: &str) -> String {
+    let advice = ADVICE.iter().map(|(key, on_hosts, on_kubernetes)| {
+        (*key, Fix::either(*on_hosts, *on_kubernetes).on(platform))
+    });
+    let plain = TEXTS.iter().map(|(key, text)| (*key, (*text).to_owned()));
+
+    let translated = advice.chain(plain).find_map(|(pattern, text)| {
         let Some((before, after)) = pattern.split_once("{}") else {
-            return (key == *pattern).then(|| (*text).to_owned());
+            return (key == pattern).then_some(text);
         };
         // A kind must not be mistaken for the value at the beginning of a pattern.
         let value = key.strip_prefix(before)?.strip_suffix(after)?;
         (!before.is_empty() || !value.contains(": ")).then(|| text.replace("{}", value))
     });
     translated.unwrap_or_else(|| match key.split_once(": ") {
-        Some((kind, reason)) => format!("{}: {}", shown(kind), shown(reason)),
+        Some((kind, reason)) => format!(
+            "{}: {}",
+            shown_on(platform, kind),
+            shown_on(platform, reason)
+        ),
         None => key.to_owned(),
     })
 }
 
-/// Each key and its text. `{}` stands for a value that is copied.
+/// The keys that contain advice, each with its text for hosts and for Kubernetes.
+const ADVICE: &[(&str, &str, &str)] = &[
+    (
+        "the cluster does not serve {}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms",
+        "the cluster does not serve {}: add it with `xmpp domain add` (for users) or `xmpp room service add` (for rooms)",
+        "the cluster does not serve {}: add it to spec.domains (for users) or spec.roomServices (for rooms)",
+    ),
+    (
+        "{} switched off here: `xmpp chat enable`, and import again",
+        "{} disabled: run `xmpp chat enable`, and import again",
+        "{} disabled: change spec.chat in XmppCluster <cluster>, and import again",
+    ),
+];
+
+/// Each other key and its text. `{}` stands for a value that is copied.
 const TEXTS: &[(&str, &str)] = &[
     (
         "contacts and requests",
@@ -192,14 +221,6 @@ const TEXTS: &[(&str, &str)] = &[
         "the owner is not the bare JID of a user or room",
     ),
     (
-        "the cluster does not serve {}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms",
-        "the cluster does not serve {}: add it with `xmpp domain add` (for users) or `xmpp room service add` (for rooms)",
-    ),
-    (
-        "{} switched off here: `xmpp chat enable`, and import again",
-        "{} disabled: run `xmpp chat enable`, and import again",
-    ),
-    (
         "{} has users here, and no rooms",
         "{} is a user domain in this cluster, not a room service",
     ),
@@ -337,6 +358,18 @@ mod tests {
         ] {
             assert_eq!(shown(key), text);
         }
+    }
+
+    #[test]
+    fn advice_in_a_pod_names_the_manifest() {
+        let pod = Platform::Kubernetes {
+            cluster: "chat".to_owned(),
+        };
+        let key = "items of PEP: PEP is switched off here: `xmpp chat enable`, and import again";
+        assert_eq!(
+            shown_on(&pod, key),
+            "PEP items: PEP is disabled: change spec.chat in XmppCluster chat, and import again"
+        );
     }
 
     #[test]
