@@ -55,6 +55,11 @@ async def test_tokens_and_directories_of_a_domain(harness: Harness) -> None:
             (ldap, "--ldap-sync-seconds 0", "--ldap-sync-seconds 300"),
             (ldap, "--ldap-sync-seconds 86400", "--ldap-sync-seconds 300"),
             (ldap, "--shared-groups cn=all", "--no-shared-groups"),
+            (ldap, "--ldap-filter (cn=%u)", "--ldap-filter '(uid=%u)'"),
+            (ldap, "--ldap-group-base dc=b", "--ldap-group-base 'dc=a'"),
+            (ldap, "--ldap-bind-dn cn=x --ldap-bind-password-file -", "--no-ldap-bind"),
+            (oidc, "--oidc-name-claim nickname", "--oidc-name-claim preferred_username"),
+            (oidc, "--oidc-groups-claim roles", "--oidc-groups-claim groups"),
             (oidc, "--shared-groups all", "--no-shared-groups"),
             *((line, f"--directory-ca-file {node.ca}", "--no-directory-ca") for line in (ldap, oidc, hook)),
         ]:

@@ -75,6 +75,9 @@ struct LdapOptions {
     /// File with the bind password, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     ldap_bind_password_file: Option<PathBuf>,
+    /// Remove the bind DN and its password, and search anonymously.
+    #[arg(long, conflicts_with_all = ["ldap_bind_dn", "ldap_bind_password_file", "active_directory"])]
+    no_ldap_bind: bool,
     /// TLS mode for LDAP connections [default: verified].
     #[arg(long, value_name = "HOW")]
     ldap_tls: Option<Tls>,
@@ -221,6 +224,8 @@ impl DirectoryOptions {
         };
         if let Some(file) = &given.ldap_bind_password_file {
             ldap.bind_password = Some(prompt::read_secret(file)?);
+        } else if given.no_ldap_bind {
+            (ldap.bind_dn, ldap.bind_password) = (None, None);
         }
         let binds =
             given.active_directory || ldap.bind_dn.is_some() || ldap.bind_password.is_some();

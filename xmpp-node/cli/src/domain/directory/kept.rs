@@ -1,8 +1,8 @@
 //! The settings of a directory that weaken security, and that omitted options keep.
 
-use xmpp_node_api::admin::{Directory, Ldap, LdapTls};
+use xmpp_node_api::admin::{Directory, Ldap, LdapTls, Oidc};
 
-use super::{DirectoryOptions, LdapOptions};
+use super::{DirectoryOptions, LdapOptions, OidcOptions};
 use crate::kept::Kept;
 
 impl DirectoryOptions {
@@ -14,7 +14,7 @@ impl DirectoryOptions {
 
         let (mut kept, ca, shares_groups) = match directory {
             Directory::Ldap(it) => (self.ldap.kept(it), &it.ca, it.shared_groups.is_some()),
-            Directory::Oidc(it) => (Vec::new(), &it.ca, !it.shared_groups.is_empty()),
+            Directory::Oidc(it) => (self.oidc.kept(it), &it.ca, !it.shared_groups.is_empty()),
             Directory::Hook(it) => (Vec::new(), &it.ca, false),
         };
         if ca.is_some() && self.directory_ca_file.is_none() {
@@ -49,6 +49,65 @@ impl LdapOptions {
         let sync = sync.filter(|_| self.ldap_sync_seconds.is_none());
         let sync = sync.map(|effect| Kept::new(effect, format!("--ldap-sync-seconds {usual}")));
 
-        tls.into_iter().chain(sync).collect()
+        tls.into_iter()
+            .chain(sync)
+            .chain(self.kept_searches(ldap))
+            .collect()
+    }
+
+    /// Only the directory knows whether a search finds more people than the default does.
+    fn kept_searches(&self, ldap: &Ldap) -> Vec<Kept> {
+        let mut kept = Vec::new();
+
+        let presets = [Ldap::default().filter, Ldap::active_directory().filter];
+        if self.ldap_filter.is_none() && !presets.contains(&ldap.filter) {
+            let effect = format!("the filter {} still decides who can log in", ldap.filter);
+            let usual = &presets[usize::from(self.active_directory)];
+            kept.push(Kept::new(effect, format!("--ldap-filter '{usual}'")));
+        }
+
+        let other_base = ldap.group_base.as_ref().filter(|it| **it != ldap.base);
+        if let Some(base) = other_base.filter(|_| self.ldap_group_base.is_none()) {
+            let effect = format!("the groups below {base} still count");
+            let usual = ldap.base.replace('\'', r"'\''");
+            kept.push(Kept::new(effect, format!("--ldap-group-base '{usual}'")));
+        }
+
+        let names_account = self.ldap_bind_dn.is_some() || self.ldap_bind_password_file.is_some();
+        if ldap.bind_password.is_some() && !self.ldap_url.is_empty() && !names_account {
+            let effect = "the previous bind password is sent to the servers of --ldap-url";
+            kept.push(Kept::new(effect, "--no-ldap-bind"));
+        }
+        kept
+    }
+}
+
+impl OidcOptions {
+    /// Users may be able to choose the value of another claim than the default one.
+    fn kept(&self, oidc: &Oidc) -> Vec<Kept> {
+        let usual = Oidc::default();
+        let claims = [
+            (
+                "name",
+                &self.oidc_name_claim,
+                &oidc.name_claim,
+                &usual.name_claim,
+            ),
+            (
+                "groups",
+                &self.oidc_groups_claim,
+                &oidc.groups_claim,
+                &usual.groups_claim,
+            ),
+        ];
+
+        claims
+            .into_iter()
+            .filter(|(_, given, claim, usual)| given.is_none() && claim != usual)
+            .map(|(what, _, claim, usual)| {
+                let effect = format!("the claim {claim} still determines a user's {what}");
+                Kept::new(effect, format!("--oidc-{what}-claim {usual}"))
+            })
+            .collect()
     }
 }
