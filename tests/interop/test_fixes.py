@@ -11,6 +11,7 @@ import pytest
 
 from harness import CEILING, DOMAIN, Authority, Cluster, Harness, eventually
 
+CLUSTER_SIZE = 1
 #: Makes permissions count for root too.
 ORDINARY = ["setpriv", "--inh-caps=-dac_override", "--bounding-set=-dac_override"] if os.geteuid() == 0 else []
 

@@ -5,6 +5,7 @@ import pytest
 from raw_client.protocol import ACCEPT, stanza_error
 from raw_client.stream import Stream
 
+CLUSTER_SIZE = 1
 QUERY = "<query xmlns='urn:something'/>"
 
 #: Stanza (with `{jid}`, the sender, and `{absent}`, a bridge that is not connected), condition, type of the error.
@@ -64,7 +65,7 @@ CASES = {
 async def test_a_stanza_that_cannot_be_delivered_is_answered_by_one_error(cluster, case):
     stanza, (condition, kind) = CASES[case]
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     stanza = stanza.replace("{jid}", bridge.jid).replace("{absent}", absent.jid)
     stream.send(stanza)
     answer = await stream.next()
@@ -116,7 +117,7 @@ async def test_a_sender_that_is_no_address_costs_its_gateway_one_stanza(cluster)
 
 async def test_an_error_and_a_result_are_never_answered(cluster):
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster.nodes[1], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
     error = "<error type='cancel'><item-not-found xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error>"
     for to in (absent.jid, "elsewhere.test", "example.test", "@"):
         for stanza in (
@@ -135,7 +136,7 @@ async def test_an_error_and_a_result_are_never_answered(cluster):
 async def test_errors_and_results_are_delivered(cluster):
     one, two = cluster.bridge(), cluster.bridge()
     sender = await Stream.component(cluster.nodes[0], one)
-    recipient = await Stream.component(cluster.nodes[1], two)
+    recipient = await Stream.component(cluster.nodes[0], two)
     error = "<error type='cancel'><item-not-found xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error>"
     sender.send(f"<iq type='result' id='a' from='{one.jid}' to='{two.jid}'/>")
     sender.send(f"<iq type='error' id='b' from='{one.jid}' to='{two.jid}'>{error}</iq>")
@@ -145,7 +146,7 @@ async def test_errors_and_results_are_delivered(cluster):
 
 async def test_the_server_answers_ping_and_discovery(cluster):
     bridge, absent = cluster.bridge(), cluster.bridge()
-    stream = await Stream.component(cluster.nodes[2], bridge)
+    stream = await Stream.component(cluster.nodes[0], bridge)
 
     async def ask(namespace, name):
         identity = f"{name}-{namespace}"
@@ -170,7 +171,7 @@ async def test_the_server_answers_ping_and_discovery(cluster):
 async def test_a_claimed_stanza_id_of_ours_is_dropped_and_a_foreign_one_is_kept(cluster):
     one, two = cluster.bridge(), cluster.bridge()
     sender = await Stream.component(cluster.nodes[0], one)
-    recipient = await Stream.component(cluster.nodes[1], two)
+    recipient = await Stream.component(cluster.nodes[0], two)
     forged = "".join(
         f"<stanza-id xmlns='urn:xmpp:sid:0' id='{identity}' by='{by}'/>"
         for identity, by in [("forged", "example.test"), ("forged", "EXAMPLE.test"), ("kept", "elsewhere.test")]

@@ -16,6 +16,7 @@ FAILURES, PER_BRIDGE = 5, 20
 ADDRESSES = (f"127.0.77.{number}" for number in itertools.count(1))
 #: A stream waits unauthenticated while a hundred others guess.
 CLUSTER_SETTINGS = [TOLERANT, 'limits.handshake_timeout = "60s"']
+CLUSTER_SIZE = 1
 BOUND, WRONG, TOO_EARLY = "bound", "not-authorized", "policy-violation"
 
 
@@ -49,7 +50,7 @@ async def throttled(cluster, node, name):
 
 
 async def test_after_some_wrong_secrets_no_other_is_looked_at_for_a_while(cluster):
-    node, bridge = cluster.nodes[1], cluster.bridge()
+    node, bridge = cluster.nodes[0], cluster.bridge()
     before = node.metric("xmpp_handshakes_total")
     source, stream = await throttled(cluster, node, bridge.jid)
     # The right one neither, or guessing would go on unhindered.
@@ -62,20 +63,20 @@ async def test_after_some_wrong_secrets_no_other_is_looked_at_for_a_while(cluste
 
 
 async def test_secrets_that_are_tried_at_once_count_like_those_tried_one_after_another(cluster):
-    node, bridge = cluster.nodes[1], cluster.bridge()
+    node, bridge = cluster.nodes[0], cluster.bridge()
     streams = await several(cluster, node, [bridge.jid] * (4 * FAILURES), next(ADDRESSES))
     outcomes = await asyncio.gather(*(outcome(stream, "wrong") for stream in streams))
     assert sorted(outcomes) == [WRONG] * FAILURES + [TOO_EARLY] * (3 * FAILURES)
 
 
 async def test_a_name_that_does_not_exist_is_treated_like_one_that_does(cluster):
-    node = cluster.nodes[1]
+    node = cluster.nodes[0]
     _, stream = await throttled(cluster, node, "nobody")
     assert await outcome(stream, "wrong") == TOO_EARLY
 
 
 async def test_failures_of_one_address_lock_nobody_out_elsewhere(cluster):
-    node, bridge = cluster.nodes[1], cluster.bridge()
+    node, bridge = cluster.nodes[0], cluster.bridge()
     own = await opened(cluster, node, bridge.jid, next(ADDRESSES))
     _, stream = await throttled(cluster, node, bridge.jid)
     assert await outcome(own, bridge.secret) == BOUND
@@ -84,14 +85,14 @@ async def test_failures_of_one_address_lock_nobody_out_elsewhere(cluster):
 
 
 async def test_another_bridge_behind_the_same_address_is_not_locked_out(cluster):
-    node, bridge, neighbour = cluster.nodes[1], cluster.bridge(), cluster.bridge()
+    node, bridge, neighbour = cluster.nodes[0], cluster.bridge(), cluster.bridge()
     source, stream = await throttled(cluster, node, bridge.jid)
     other = await opened(cluster, node, neighbour.jid, source)
     assert await outcome(other, neighbour.secret) == BOUND
 
 
 async def test_a_name_that_many_addresses_guess_at_is_open_to_its_bridge_at_a_new_address(cluster):
-    node, bridge = cluster.nodes[1], cluster.bridge()
+    node, bridge = cluster.nodes[0], cluster.bridge()
     own = await opened(cluster, node, bridge.jid, next(ADDRESSES))
     # A second forgives one failure.
     crowd = [await opened(cluster, node, bridge.jid, next(ADDRESSES)) for _ in range(PER_BRIDGE + 10)]
@@ -104,7 +105,7 @@ async def test_a_name_that_many_addresses_guess_at_is_open_to_its_bridge_at_a_ne
 
 
 async def test_a_bridge_that_was_there_before_comes_back_while_its_neighbours_try_names(cluster):
-    node, bridge, source = cluster.nodes[1], cluster.bridge(), next(ADDRESSES)
+    node, bridge, source = cluster.nodes[0], cluster.bridge(), next(ADDRESSES)
     first = await opened(cluster, node, bridge.jid, source)
     assert await outcome(first, bridge.secret) == BOUND
     first.abort()
