@@ -205,7 +205,9 @@ impl Module for Muc {
             }
             Event::RemoteGone { local, remote } => remote::remove_unreachable(cx, local, remote),
             Event::FederationChanged => remote::remove_shut_out(cx),
-            Event::DomainChanged(domain) => removal::follow_domain(cx, domain),
+            Event::DomainChanged(domain) if !cx.is_local(domain) => {
+                removal::forget_domain(cx, domain)
+            }
             Event::Erasure(target, step) => suspension::take_step(cx, target, step),
             Event::Room(room, RoomEvent::Ended) => {
                 suspension::forget_room(cx, room);

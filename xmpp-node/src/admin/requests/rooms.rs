@@ -43,6 +43,7 @@ impl Node {
             owners: owners.iter().map(Jid::as_str).collect(),
         };
         match self.configure_at_level(&command, Level::ROOMS).await {
+            Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(services::of_former_tenant(&domain)),
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!(

@@ -68,6 +68,9 @@ pub(crate) fn serve(
         .as_ref()
         .filter(|_| cx.level() >= Level::DEFAULT_ROOM_SERVICE)
     {
+        if cx.is_service_of_former_tenant(&new.domain) {
+            return Err(ConfigureError::InUse);
+        }
         make_default(cx, &new.domain);
     }
     let domain = service.as_ref().map(|service| service.domain.as_str());
@@ -111,6 +114,10 @@ pub(super) fn put_service(
     mut new: RoomService,
     archived: Option<bool>,
 ) -> Result<(), ConfigureError> {
+    if cx.is_service_of_former_tenant(&new.domain) {
+        return Err(ConfigureError::InUse);
+    }
+
     let rooms = cx.state(THIS);
     let old = rooms.services().find(|it| it.domain == new.domain).cloned();
     let mut others = rooms.services().filter(|it| it.domain != new.domain);

@@ -1,8 +1,7 @@
 //! Cleans up after a removed user or domain, so that the next holder of the name inherits nothing.
 //!
 //! The room services of a removed domain go out of service, and are erased after
-//! [`TENANT_GRACE_DAYS`] or when the domain is added again. The delay protects a service that others
-//! have used too.
+//! [`TENANT_GRACE_DAYS`]. The delay lets an administrator revert a mistake.
 
 use super::admin::announce_affiliation;
 use super::commands::{remove_service, store_service};
@@ -16,13 +15,14 @@ use crate::router::{Effects, Level, Router};
 
 impl Router {
     /// The room services that go out of service when this domain of users is removed. These are the
-    /// ones below it, except the default service, Jitsi's, and those whose creators or senders are
-    /// also at another domain of users.
+    /// ones below it, except the default service, Jitsi's, and those that another domain of users
+    /// shares: as a creator, a sender, or the owner of a persistent room.
     #[must_use]
     pub fn room_services_ending_with(&self, domain: &str) -> Vec<String> {
         let is_shared = |service: &RoomService| {
             let named = service.creators.iter().chain(&service.policy.senders);
             named
+                .chain(room_owners(self, service))
                 .map(|it| domain_of(it))
                 .any(|it| it != domain && self.is_local(it))
                 || erasure::was_default_service(self, &service.domain)
@@ -33,6 +33,14 @@ impl Router {
             .filter(|it| belongs_to(self, &it.domain, domain) && !is_shared(it))
             .map(|it| it.domain.clone())
             .collect()
+    }
+
+    /// Whether a room service waits for its erasure because its domain of users was removed, and
+    /// that domain exists again. Adding the service would give the old rooms to the new tenant.
+    #[must_use]
+    pub fn is_service_of_former_tenant(&self, service: &str) -> bool {
+        let holds = &erasure::schedule(self).holds;
+        self.domains().keys().any(|it| holds.contains(service, it))
     }
 
     /// The rooms that are destroyed when this domain of users is removed: those that it has as a
@@ -72,19 +80,11 @@ pub(super) fn forget_former_users(cx: &mut Effects<'_>) {
     });
 }
 
-/// A domain of users was added, changed or removed.
-pub(super) fn follow_domain(cx: &mut Effects<'_>, domain: &str) {
+pub(super) fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
     if cx.level() < Level::ROOM_SERVICE_CLEANUP {
         return;
     }
 
-    match cx.is_local(domain) {
-        true => erase_former_services(cx, domain),
-        false => forget_domain(cx, domain),
-    }
-}
-
-fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
     for room in cx.rooms_ending_with(domain).iter().filter_map(Jid::entity) {
         end_room(cx, room, None, &[332]);
         incarnation::request_scrubbing(cx);
@@ -118,24 +118,17 @@ fn retire(cx: &mut Effects<'_>, service: &str, domain: &str) {
     }
 }
 
-/// Otherwise the new tenant would get the former one's rooms by adding a service of the same name.
-fn erase_former_services(cx: &mut Effects<'_>, domain: &str) {
-    let holds = &erasure::schedule(cx).holds;
-    let services = cx.state(THIS).further.keys();
-    let former: Vec<String> = services
-        .filter(|it| holds.contains(it, domain))
-        .cloned()
-        .collect();
-
-    for service in former {
-        remove_service(cx, &service).ok();
-    }
-}
-
-/// Removes the affiliations of an address that has no occupants.
+/// Removes the affiliations of an address that has no occupants. The ban of a domain stays: it
+/// grants nothing, and the domain may move to another server.
 fn remove_affiliations(cx: &mut Effects<'_>, address: &str) {
     let rooms = cx.state(THIS).affiliated_with(address);
     for room in rooms.iter().filter_map(Jid::entity) {
+        if !address.contains('@')
+            && cx.state(THIS).affiliation(room, address) == Affiliation::Outcast
+        {
+            continue;
+        }
+
         let was_listed = !cx.state(THIS).owns_all(room, address);
         shares::set_affiliation(cx, room, address, Affiliation::None);
         if was_listed {
@@ -184,6 +177,21 @@ fn belongs_to(router: &Router, at: &str, domain: &str) -> bool {
         && domain != router.domain()
         && above.find(|it| *it == domain || router.is_local(it)) == Some(domain)
         && !router.holds(Fact::Conferences(at))
+}
+
+/// The owners of the persistent rooms of a service.
+fn room_owners<'a>(
+    router: &'a Router,
+    service: &'a RoomService,
+) -> impl Iterator<Item = &'a String> {
+    let is_served = |domain: &str| domain == service.domain || service.tenant(domain).is_some();
+    router
+        .state(THIS)
+        .iter()
+        .filter(move |(jid, room)| room.settings.persistent && is_served(jid.domain()))
+        .flat_map(|(_, room)| room.affiliations.iter())
+        .filter(|(_, it)| **it == Affiliation::Owner)
+        .map(|(owner, _)| owner)
 }
 
 fn domain_of(address: &str) -> &str {

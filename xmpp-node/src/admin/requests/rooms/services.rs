@@ -3,7 +3,7 @@
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, RoomService};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_client::nearest::instead;
 
 use super::{changes, normalised};
@@ -71,6 +71,7 @@ impl Node {
                 "domain",
                 &format!("{} or a domain matching {wildcard}", wanted.domain),
             ),
+            (ConsensusError::Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
             (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
                 ErrorCode::Conflict,
                 format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
@@ -122,6 +123,16 @@ impl Node {
         )
         .with_fix(fix)
     }
+}
+
+pub(super) fn of_former_tenant(domain: &str) -> AdminError {
+    let text = format!("domain: {domain} still has the rooms of a domain that was removed");
+    let target = ErasureTarget::RoomService {
+        domain: domain.to_owned(),
+    };
+    AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+        "erase them with `xmpp erasure now {target}`, or restore them with `xmpp erasure cancel {target}`"
+    ))
 }
 
 pub(super) fn shown(service: &muc::RoomService) -> RoomService {

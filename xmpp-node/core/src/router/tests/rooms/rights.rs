@@ -174,6 +174,19 @@ fn a_removed_domain_leaves_nothing_to_its_next_tenant() {
     assert!(erasure::is_suspended(router, "own.t.test") && router.room("r@own.t.test").is_some());
 
     clients.put_domain("t.test").expect("free");
+    assert_eq!(
+        clients.serve("own.t.test", &[], senders(&[])),
+        Err(ConfigureError::InUse)
+    );
+    assert_eq!(
+        clients.configure(&serve("own.t.test")),
+        Err(ConfigureError::InUse)
+    );
+    let target = erasure::Target::RoomService("own.t.test".to_owned());
+    clients
+        .configure(&erasure::Command::Erase(target).into())
+        .expect("pending");
+
     let router = &clients.harness.router;
     let rooms: Vec<&str> = router.rooms().map(|(name, _)| name).collect();
     assert_eq!(
@@ -190,4 +203,40 @@ fn a_removed_domain_leaves_nothing_to_its_next_tenant() {
     assert_eq!(shared.policy.senders, [DOMAIN]);
     assert_eq!(erasure::schedule(router).count(), 0);
     check(router);
+}
+
+#[test]
+fn the_room_of_another_domains_user_and_its_ban_outlast_a_removed_domain() {
+    let mut clients = Clients::new(&["t.test"]);
+    clients
+        .serve("rooms.t.test", &[], senders(&[]))
+        .expect("new");
+    let change = RoomChange {
+        expected: None,
+        settings: RoomSettings {
+            persistent: true,
+            ..RoomSettings::default()
+        },
+        affiliations: vec![
+            (ANN.to_owned(), Affiliation::Owner),
+            ("t.test".to_owned(), Affiliation::Outcast),
+        ],
+    };
+    let room = "r@rooms.t.test".to_owned();
+    clients
+        .configure(&muc::Command::Put { room, change }.into())
+        .expect("new");
+
+    let remove = Command::PutDomain {
+        name: "t.test",
+        settings: None,
+        ends_anonymous: true,
+    };
+    clients.configure(&remove).expect("without users");
+    let router = &clients.harness.router;
+    assert!(!erasure::is_suspended(router, "rooms.t.test"));
+    assert_eq!(
+        router.affiliation("r@rooms.t.test", "t.test"),
+        Affiliation::Outcast
+    );
 }
