@@ -70,6 +70,8 @@ pub struct Held {
     pub pending: BTreeSet<String>,
     /// Those that are disabled. It is needed only at the level at which the operator disables users.
     pub disabled: BTreeSet<String>,
+    /// Those that the directory of their domain has disabled.
+    pub departed: BTreeSet<String>,
 }
 
 /// A change of one user.
@@ -202,8 +204,11 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
     let entry = record.users.get(name).cloned().unwrap_or_default();
     let (exists, is_pending) = (held.users.contains(name), held.pending.contains(name));
     let is_foreign = entry.removal == Some(Removal::Done) && !is_pending;
+    // A password would enable such a user. Only a known change of that user's password may do so,
+    // and not a restore, which makes all passwords unknown.
+    let withholds = entry.keyed_hash.is_none() && held.departed.contains(name);
     let after = Entry {
-        keyed_hash: Some(record.keyed_hash(name, password)),
+        keyed_hash: (!withholds).then(|| record.keyed_hash(name, password)),
         // A user that somebody removed from the cluster is created again.
         made: !exists || entry.made || (entry.removal.is_some() && !is_foreign),
         ..Entry::default()

@@ -11,6 +11,7 @@ from directories import BASE, SEARCHER, SECRET, Hook, Slapd, attempt, dn, group,
 from domain_controller import Samba, samba  # noqa: F401
 from harness import Authority, Harness, Node, Stream, eventually
 from test_capacity import doctor
+from test_domain_commands import logs_in
 from test_sasl2 import BIND, NONE, authenticate, by_token, outcome, pipelined, token_in
 
 SETTINGS = f"""moduleload ppolicy
@@ -191,7 +192,7 @@ async def test_a_closed_entry_is_a_reason_of_its_own_also_for_a_marked_account(h
             node.user(name, "local")
         former = await Stream.user(node, f"ann@{node.domain}", "local")
         connect(node, slapd, "--login-groups", "(cn=staff)")
-        assert await former.error() == "not-authorized", "linking ends the session of the local password"
+        assert await former.error() == "reset", "linking ends the session of the local password"
         await compared(node)
         node.xmpp("user", "disable", "ann")
 
@@ -226,6 +227,18 @@ async def test_open_accounts_and_shared_ids_are_reported_and_such_an_id_proves_n
         assert "work again" in warnings(node, f"domain set {node.domain} --no-directory")
 
 
+@pytest.mark.judge("OpenLDAP")
+async def test_a_first_login_gets_no_role_of_a_removed_user(harness: Harness, slapd: Slapd) -> None:
+    async with harness.node() as node:
+        node.user("ann", "local")
+        node.xmpp("user", "remove", "ann")
+        node.printed(f"room service add rooms.test --owner ann@{node.domain} --owner bob@{node.domain}")
+        connect(node, slapd)
+
+        assert [await attempt(node, it) for it in ("ann", "bob")] == ["not-authorized", "success"]
+        assert "owner of all rooms at rooms.test" in warnings(node, "user add ann", "local")
+
+
 async def test_a_removal_names_the_roles_and_the_room_services_that_it_ends(harness: Harness) -> None:
     async with harness.node() as node:
         node.xmpp("domain", "add", "other.test")
@@ -242,7 +255,7 @@ async def test_a_removal_names_the_roles_and_the_room_services_that_it_ends(harn
 async def test_the_log_has_the_name_of_a_failed_login_only_if_a_user_has_it(harness: Harness) -> None:
     async with harness.node() as node:
         node.user("ann", "local")
-        assert [await attempt(node, it, "wrong") for it in ("my-password", "ann")] == ["not-authorized"] * 2
+        assert [await logs_in(node, f"{it}@{node.domain}", "wrong") for it in ("my-password", "ann")] == [False] * 2
         await eventually(lambda: 'no such user user="ann"' in node.log.read_text(), "the node logs the failure")
         assert "my-password" not in node.log.read_text()
 

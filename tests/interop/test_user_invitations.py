@@ -183,7 +183,7 @@ async def test_a_link_from_the_web_pages_leads_to_a_landing_page(cluster: Cluste
         await guest.fits()
         await guest.accessible()
         await guest.shot("landing-page")
-        for name, again, fault in [("newcomer", "other", "do not match"), ("occupied", PASSWORD, "already taken")]:
+        for name, again, fault in [("newcomer", "another one", "do not match"), ("occupied", PASSWORD, "already taken")]:
             await send(landing, "Create the account", {"User name": name, "Password": PASSWORD, "Confirm password": again})
             await expect(landing.get_by_role("alert")).to_contain_text(fault)
         await send(landing, "Create the account", {"User name": "Newcomer", "Password": PASSWORD, "Confirm password": PASSWORD})

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use xmpp_node_api::admin::{
-    AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
+    AdminError, DisabledReason, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
 };
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -73,7 +73,8 @@ impl Reconciler {
             |(name, entry): (&String, &Entry)| entry.made && !wanted.users.contains_key(name);
         let may_disable = policy.level == DISABLING_LEVEL
             && (record.users.iter()).any(|it| has_left(it) || it.1.removal == Some(Removal::Due));
-        let Some(held) = held(ctx, leader, may_disable).await? else {
+        let has_directory = leader.domains.iter().any(|it| it.directory.is_some());
+        let Some(held) = held(ctx, leader, may_disable || has_directory).await? else {
             return Ok(unchanged(UsersState::NoQuorum));
         };
         // The users of a domain whose Secret the spec no longer names are forgotten, and so never removed.
@@ -244,8 +245,12 @@ async fn held(
             ..Search::default()
         });
         let page = ctx.request(&leader.name, search).await?;
-        held.disabled
-            .extend(page.users.into_iter().map(|user| user.name));
+        for user in page.users {
+            if user.reasons().contains(&DisabledReason::Directory) {
+                held.departed.insert(user.name.clone());
+            }
+            held.disabled.insert(user.name);
+        }
         next = page.next.map(Some);
     }
     Ok(Some(held))

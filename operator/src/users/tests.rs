@@ -112,6 +112,20 @@ fn users_come_change_and_go_with_the_secret_and_rest_in_between() {
 }
 
 #[test]
+fn a_restore_sets_no_password_that_would_enable_a_user_who_has_left_the_directory() {
+    let mut world = World::new(&[]);
+    let two = [("juliet", Some("one")), ("romeo", Some("two"))];
+    world.reconcile(&two, false);
+
+    world.held.departed.insert("romeo".to_owned());
+    world.record.rewind();
+    assert_eq!(world.reconcile(&two, false), ["put_user juliet"]);
+
+    world.held.departed.clear();
+    assert_eq!(world.reconcile(&two, false), ["put_user romeo"]);
+}
+
+#[test]
 fn who_was_there_gets_the_password_and_is_never_removed() {
     let mut world = World::new(&["nurse", "tybalt"]);
     assert_eq!(

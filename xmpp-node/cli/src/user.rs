@@ -149,8 +149,10 @@ impl UserCommand {
             } => {
                 warn_of_nodeprep(&name);
                 let text = format!("added user {name}");
-                let request = put(name, password_file.as_deref(), false)?;
-                done(client, output, &request, &text).await
+                let request = put(name.clone(), password_file.as_deref(), false)?;
+                let answer = done(client, output, &request, &text).await?;
+                warn_of_roles(client, &name).await;
+                Ok(answer)
             }
             Self::Password {
                 name,
@@ -254,6 +256,18 @@ fn normal(text: &str) -> Option<String> {
             dns_name::normal(domain)
         )),
         None => Jid::localpart(text).ok().map(Cow::into_owned),
+    }
+}
+
+/// Settings may name a new user because of a former one. Older nodes cannot tell.
+async fn warn_of_roles(client: &AdminClient, name: &str) {
+    let roles = details(client, name).await.unwrap_or_default().roles;
+    if !roles.is_empty() {
+        say(format_args!(
+            "Warning: settings already give these roles to {name}: {}\n\
+             Fix: if they were meant for somebody else, remove the name from those settings\n",
+            crate::terminal::inline(&roles.join(", "))
+        ));
     }
 }
 

@@ -39,7 +39,9 @@ impl Directory {
         }
         match admitted {
             Ok(()) | Err(UpdateError::GroupFull) => users.login(applicant.person),
-            Err(refusal @ UpdateError::Confusable) => Login::Refused(refusal.to_string()),
+            Err(refusal @ (UpdateError::Confusable | UpdateError::StillListed)) => {
+                Login::Refused(refusal.to_string())
+            }
             Err(_) => Login::Unavailable,
         }
     }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use tracing::info;
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
+use xmpp_core::modules::origins;
 use xmpp_core::modules::shared_roster::{self, Membership};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_core::stream::Login;
@@ -61,6 +62,10 @@ pub(super) enum UpdateError {
         "many apps cannot tell this user name from that of another account; ask an administrator to change one of them"
     )]
     Confusable,
+    #[error(
+        "a room service still lists a former user with this name; ask an administrator to remove the name from its settings"
+    )]
+    StillListed,
     #[error(
         "the cluster has the maximum number of users: raise the expected number of users, or clients.users if it is set"
     )]
@@ -220,6 +225,10 @@ impl Users<'_> {
         if let Some(conflict) = conflict {
             return Err(conflict.kind.into());
         }
+        if account.is_none() && is_still_listed(&self.applied.router(), &user) {
+            return Err(UpdateError::StillListed);
+        }
+
         if !account.as_ref().is_some_and(|it| is_admitted(it, person)) {
             match account.and_then(|it| it.subject) {
                 Some(expected)
@@ -368,6 +377,19 @@ impl Users<'_> {
             _ => Err(UpdateError::Undecided),
         }
     }
+}
+
+/// Whether a room service lists the name of a removed user, as it does after the operator has
+/// applied a manifest that still has the name.
+fn is_still_listed(router: &Router, user: &Jid) -> bool {
+    let mut listed = router.room_services().flat_map(|it| {
+        it.owners
+            .iter()
+            .chain(&it.creators)
+            .chain(&it.policy.senders)
+    });
+    listed.any(|it| it == user.as_str())
+        && BareJid::of(user.as_str()).is_some_and(|it| origins::is_freed(router, it))
 }
 
 fn is_admitted(account: &Account, person: &Person) -> bool {

@@ -46,7 +46,9 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         Some(
             "the line looks like an entry of /etc/passwd or /etc/shadow; everything after the first colon became the password",
         )
-    } else if !name.is_ascii() && stringprep::nodeprep(name).is_ok_and(|old| old != name) {
+    } else if name.split('@').next().is_some_and(|local| {
+        !local.is_ascii() && stringprep::nodeprep(local).is_ok_and(|old| old != local)
+    }) {
         Some(
             "older clients (RFC 6122) normalize this name differently, for example a sharp s as ss, and cannot log in",
         )
