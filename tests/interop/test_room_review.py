@@ -1,4 +1,4 @@
-"""`xmpp room review` and the archive switch, in a cluster whose rooms have collected members under release 0.4.0."""
+"""An administrator reviews who has rights in rooms, such as the members that they have collected under release 0.4.0."""
 
 import socket
 from contextlib import closing
@@ -65,3 +65,16 @@ def test_an_administrator_reviews_members_and_turns_archives_off(release: Path, 
             node.printed(f"room {line}")
         archived = {room: node.shown(f"room show {room}")["settings"]["archived"] for room in ("hall", "yard", "den", "loft")}
         assert archived == {"hall": False, "yard": True, "den": False, "loft": True}
+
+
+def test_the_doctor_warns_if_a_removed_user_is_listed_again(harness: Harness, port_offset: int) -> None:
+    with Installation(harness.binaries, harness.directory / "node", port_offset) as node:
+        register(node, "cyd", [])
+        listing = f"room service set {ROOMS} --sender cyd@{DOMAIN}"
+        for line in (listing, "user remove cyd", f"room service set {ROOMS} --moderated"):
+            node.printed(line)
+        assert node.shown(f"room service show {ROOMS}")["senders"] == ["nobody.invalid"]
+        assert "removed_users_listed" not in node.ask("status")
+
+        node.printed(listing)
+        assert "removed_user_listed" in [it["code"] for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]]

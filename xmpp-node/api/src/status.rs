@@ -150,6 +150,10 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unusable_names: Vec<UnusableName>,
+    /// Up to 20 removed users whom a room service lists as an owner, creator or sender.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_users_listed: Vec<String>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

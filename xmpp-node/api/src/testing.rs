@@ -95,6 +95,8 @@ pub fn sample(number: u64) -> NodeStatus {
         erasures: None,
         #[cfg(feature = "v0_5")]
         unusable_names: Vec::new(),
+        #[cfg(feature = "v0_5")]
+        removed_users_listed: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
         size: None,

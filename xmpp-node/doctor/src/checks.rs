@@ -12,6 +12,7 @@ mod leftovers;
 mod names;
 mod nodes;
 mod ports;
+mod rooms;
 mod trial;
 mod web_apps;
 mod zone;
@@ -34,6 +35,7 @@ pub fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(clocks::findings(facts));
     found.extend(trial::findings(facts));
     found.extend(names::findings(facts));
+    found.extend(rooms::findings(facts));
     found.extend(web_apps::findings(facts));
     found.extend(leftovers::findings(facts));
     let mut merged: Vec<Finding> = Vec::new();

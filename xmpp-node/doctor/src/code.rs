@@ -125,6 +125,7 @@ codes! {
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
     NameConfusable = "name_confusable", "Most apps cannot tell the names of two users or two rooms apart.";
     NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";
+    RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";

@@ -250,6 +250,7 @@ impl Node {
             )
         };
         let budgets = budgets(&self.streams.applied.router());
+        let removed_users_listed = self.streams.applied.router().removed_users_listed(20);
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
@@ -299,6 +300,7 @@ impl Node {
             store: health.store,
             erasures: self.erasure_status(),
             unusable_names,
+            removed_users_listed,
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),

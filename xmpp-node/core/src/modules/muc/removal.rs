@@ -3,6 +3,8 @@
 //! The room services of a removed domain go out of service, and are erased after
 //! [`TENANT_GRACE_DAYS`]. The delay lets an administrator revert a mistake.
 
+use std::collections::BTreeSet;
+
 use super::admin::announce_affiliation;
 use super::commands::{remove_service, store_service};
 use super::owner::{end_room, rooms_of};
@@ -33,6 +35,14 @@ impl Router {
             .filter(|it| belongs_to(self, &it.domain, domain) && !is_shared(it))
             .map(|it| it.domain.clone())
             .collect()
+    }
+
+    /// Up to `most` removed users whom a room service lists, as when a manifest has put them back.
+    #[must_use]
+    pub fn removed_users_listed(&self, most: usize) -> Vec<String> {
+        let listed = self.room_services().flat_map(RoomService::listed);
+        let removed: BTreeSet<_> = listed.filter(|it| is_vacated(self, it)).collect();
+        removed.into_iter().take(most).cloned().collect()
     }
 
     /// Whether a room service waits for its erasure because its domain of users was removed, and
@@ -75,9 +85,11 @@ pub(super) fn forget_user(cx: &mut Effects<'_>, user: BareJid<'_>) {
 
 /// Cleans the lists of the users who were removed below [`Level::ROOM_SERVICE_CLEANUP`].
 pub(super) fn forget_former_users(cx: &mut Effects<'_>) {
-    unlist(cx, |router, address| {
-        BareJid::of(address).is_some_and(|it| router.holds(Fact::Vacated(it)))
-    });
+    unlist(cx, is_vacated);
+}
+
+fn is_vacated(router: &Router, address: &str) -> bool {
+    BareJid::of(address).is_some_and(|it| router.holds(Fact::Vacated(it)))
 }
 
 pub(super) fn forget_domain(cx: &mut Effects<'_>, domain: &str) {

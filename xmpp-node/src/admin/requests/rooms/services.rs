@@ -10,6 +10,7 @@ use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
 use crate::security::sealing;
 
 impl Node {
@@ -130,9 +131,9 @@ pub(super) fn of_former_tenant(domain: &str) -> AdminError {
     let target = ErasureTarget::RoomService {
         domain: domain.to_owned(),
     };
-    AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(format!(
         "erase them with `xmpp erasure now {target}`, or restore them with `xmpp erasure cancel {target}`"
-    ))
+    ), format!("erase them with `xmpp erasure now {target}`, or choose another domain")))
 }
 
 pub(super) fn shown(service: &muc::RoomService) -> RoomService {
