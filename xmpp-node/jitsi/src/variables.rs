@@ -107,7 +107,7 @@ pub fn read(variables: &Variables, files: Files<'_>) -> Reading {
     }
 }
 
-/// A warning if these settings are valid, but let nobody enter or moderate a conference.
+/// A warning if these settings are valid, but let nobody into a conference.
 #[must_use]
 pub fn lockout(jitsi: &Jitsi) -> Option<&'static str> {
     let features = &jitsi.features;
@@ -115,15 +115,10 @@ pub fn lockout(jitsi: &Jitsi) -> Option<&'static str> {
         && (features.token_lobby_bypass
             || features.token_lobby_on_demand
             || features.token_lobby_autostart);
-    let lacks_tokens = features.token_affiliation
-        && !features.all_moderators
-        && jitsi.login == JitsiLogin::Anonymous;
     let has_entrance = by_token || features.wait_for_host || !jitsi.admins.is_empty();
     ((features.lobby_autostart || features.token_lobby_autostart) && !has_entrance).then_some(
         "conferences start with a lobby that nobody can bypass, so no moderator can admit anyone: use token login with the module token_lobby_bypass, or muc_wait_for_host",
-    ).or_else(|| lacks_tokens.then_some(
-        "with token_affiliation only tokens make moderators, and participants log in without one: use token login, or remove token_affiliation",
-    ))
+    )
 }
 
 fn features(env: &mut Reader<'_>) -> JitsiFeatures {

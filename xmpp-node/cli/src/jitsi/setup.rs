@@ -85,7 +85,7 @@ struct Outcome {
     features: JitsiFeatures,
     #[serde(skip_serializing_if = "Option::is_none")]
     variables: Option<Report>,
-    /// Why nobody can enter or moderate a conference.
+    /// Why nobody can enter a conference.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<&'static str>,
     /// The listeners that Jitsi needs and that were not found.

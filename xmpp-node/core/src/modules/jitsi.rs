@@ -126,7 +126,9 @@ impl Module for Jitsi {
         };
         match event {
             Event::Authorized(session, claims) if site.has_participants_at(&claims.domain) => {
-                permissions::take_token(cx, &site.clone(), session, claims)
+                permissions::take_token(cx, &site.clone(), session, claims);
+                // An earlier release may have set the installation up.
+                rules::set_has_tokens(cx, true);
             }
             Event::Unavailable(session, None) => breakout::forget(cx, session),
             Event::Room(room, event) => rooms::follow(cx, &site.clone(), room, event),

@@ -215,12 +215,6 @@ fn a_lobby_that_nobody_can_bypass_gets_a_warning() {
 }
 
 #[test]
-fn token_affiliation_without_tokens_gets_a_warning() {
-    let (jitsi, _) = read("XMPP_MUC_MODULES=token_affiliation").expect("taken");
-    assert!(lockout(&jitsi).is_some_and(|it| it.contains("use token login")));
-}
-
-#[test]
 fn each_turn_host_is_a_relay_for_each_transport() {
     let lines = "STUN_HOST=s.test\nTURN_HOST=a.test,b.test\nTURN_TRANSPORT=udp,tcp\nTURN_PORT=3478\nTURNS_HOST=a.test\nTURN_CREDENTIALS=x";
     let relays = read(lines).expect("taken").0.relays;

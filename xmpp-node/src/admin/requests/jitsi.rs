@@ -13,7 +13,7 @@ mod settings;
 use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{self, Site};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode, Jitsi};
+use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiLogin};
 
 use self::parts::{domains, services, site};
 use super::domains::taken;
@@ -84,6 +84,8 @@ impl Node {
         for domain in domains {
             self.put_domain(domain).await?;
         }
+        self.put_has_tokens(matches!(wanted.login, JitsiLogin::Tokens { .. }))
+            .await?;
         for (address, password) in passwords {
             if !self.has_password(&address, &password).await {
                 self.put_user(&address, password, true).await?;
@@ -110,6 +112,22 @@ impl Node {
         self.remove_unused(&old, None).await?;
         self.put_rules(Rules::default()).await?;
         self.put_site(None).await
+    }
+
+    async fn put_has_tokens(&self, value: bool) -> Result<(), AdminError> {
+        let level = Level::TOKEN_MODERATORS;
+        let is_needed = {
+            let router = self.streams.applied.router();
+            router.level() >= level && rules::has_tokens(&router) != value
+        };
+        if !is_needed {
+            return Ok(());
+        }
+
+        let done = self
+            .configure_at_level(&rules::Command::HasTokens(value).into(), level)
+            .await;
+        done.map_err(|error| self.level_failure(error, level))
     }
 
     /// Returns the present installation, if the wanted one fits into the cluster.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::state::{OwnFeatures, Standing, change_standing, standing};
-use super::{NS, Request, Site, join, main_room, metadata};
+use super::{NS, Request, Site, conference, join, main_room, metadata, promotions};
 use crate::jid::BareJid;
 use crate::module::OwnPresence;
 use crate::modules::muc::{self, Role};
@@ -74,6 +74,7 @@ pub(super) fn announce(
     let actor = muc::find_occupant(cx, presence.room, presence.actor)
         .and_then(|it| standing(cx, it.session?));
     let granted = actor.and_then(|it| it.features.clone());
+    let fallback = is_moderator.then(|| without_grantor(cx, site, presence.room, session));
     let level = cx.level();
     change_standing(cx, session, |it| {
         (it.is_moderator, it.is_promoted) = (is_moderator, is_moderator && !presence.is_joining);
@@ -92,15 +93,46 @@ pub(super) fn announce(
             *before = Some(OwnFeatures(it.features.clone().filter(|_| by_token)));
         }
 
-        let features: BTreeMap<String, bool> = granted
-            .or_else(|| it.features.take())
-            .unwrap_or_else(defaults);
+        let features: BTreeMap<String, bool> =
+            granted.or_else(|| it.features.take()).or(fallback)?;
         let features = it.features.insert(features);
         let listed = features
             .iter()
             .map(|(name, value)| element("p").attr("name", name).attr("val", value).empty());
         Some(element("permissions").ns(NS).children(listed))
     })?
+}
+
+/// The features of a moderator whose token names none, if the one who has promoted it is unknown.
+/// A promotion in its absence must not give it more than the tokens of the other moderators allow.
+fn without_grantor(
+    router: &Router,
+    site: &Site,
+    room: BareJid<'_>,
+    session: SessionId,
+) -> BTreeMap<String, bool> {
+    let token = standing(router, session).and_then(|it| it.token.as_ref());
+    let is_entitled = matches!(token, Some((_, true))) || !router.is_temporary(session);
+    let mut features = defaults();
+    if is_entitled || !promotions::tokens_decide(router, site) {
+        return features;
+    }
+
+    let main = main_room(router, room);
+    let attendees = main
+        .entity()
+        .and_then(|it| conference(router, it))
+        .into_iter()
+        .flat_map(|it| it.attendees.values());
+    let moderators: Vec<_> = attendees
+        .filter(|it| standing(router, **it).is_some_and(|it| it.is_moderator))
+        .collect();
+    for (name, is_on) in &mut features {
+        *is_on = moderators
+            .iter()
+            .any(|it| allows(router, **it, name) == Some(true));
+    }
+    features
 }
 
 /// Whether a session has a feature; `None` if it has no features at all.

@@ -5,21 +5,19 @@
 //! a warning for each error. Moderators can still promote whom they want.
 
 use super::state::standing;
-use super::{Request, Site, join, main_room};
+use super::{Request, Site, join, main_room, rules};
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::muc::{self, Admission};
 use crate::ns;
-use crate::router::{Effects, Level, Router, SessionId};
+use crate::router::{Effects, Router, SessionId};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// Whether only tokens and moderators can make a moderator.
 pub(super) fn tokens_decide(router: &Router, site: &Site) -> bool {
     let features = &site.features;
-    features.token_affiliation
-        && !features.all_moderators
-        && router.level() >= Level::TOKEN_MODERATORS
+    features.token_affiliation && rules::has_tokens(router) && !features.all_moderators
 }
 
 /// Handles a request of the focus with these items, if a token contradicts one of them.

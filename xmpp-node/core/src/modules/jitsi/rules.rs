@@ -32,6 +32,8 @@ pub enum Command {
         /// What the token says.
         claims: ConferenceClaims,
     },
+    /// Says whether participants log in with tokens. Since level 7.
+    HasTokens(bool),
 }
 
 impl Rules {
@@ -56,7 +58,7 @@ impl Command {
     /// The session that has caused it.
     pub(crate) fn session(&self) -> Option<SessionId> {
         match self {
-            Self::Set(_) => None,
+            Self::Set(_) | Self::HasTokens(_) => None,
             Self::Claims { session, .. } => Some(*session),
         }
     }
@@ -100,6 +102,19 @@ pub fn rules(router: &Router) -> Rules {
     *router.state(THIS).rules
 }
 
+/// Whether participants are known to log in with tokens.
+#[must_use]
+pub fn has_tokens(router: &Router) -> bool {
+    *router.state(THIS).has_tokens
+}
+
+pub(super) fn set_has_tokens(cx: &mut Effects<'_>, value: bool) {
+    let level = cx.level();
+    cx.change_state(THIS, |it| {
+        it.has_tokens.get_mut(level).map(|it| *it = value)
+    });
+}
+
 /// The claims of a session's token. All are false if it has none.
 pub(super) fn claims(router: &Router, session: SessionId) -> ConferenceClaims {
     let participant = router.session_state(THIS, session);
@@ -113,6 +128,7 @@ pub(super) fn set_claims(cx: &mut Effects<'_>, session: SessionId, claims: Confe
 pub(crate) fn execute(cx: &mut Effects<'_>, command: Command) {
     match command {
         Command::Set(rules) => cx.change_state(THIS, |it| *it.rules = rules),
+        Command::HasTokens(value) => set_has_tokens(cx, value),
         Command::Claims {
             session,
             stream,

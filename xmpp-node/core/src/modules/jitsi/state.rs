@@ -38,6 +38,8 @@ const NAME_CHARACTERS: usize = 100;
 pub(crate) struct Conferences {
     pub(super) site: Option<Shared<Site>>,
     pub(crate) rules: Merged<Rules>,
+    /// Whether participants are known to log in with tokens. The settings of their domain are sealed.
+    pub(super) has_tokens: Added<{ Level::TOKEN_MODERATORS.0 }, bool>,
     /// The conference of each lobby and of each breakout room, also of one that is only reserved.
     pub(super) parents: Records<Jid>,
     /// Clones share the conferences until they change.
@@ -226,7 +228,7 @@ impl Stored for Conferences {
                 self.tally.checksum,
             ])
         };
-        self.site.as_ref().map_or(0, parts)
+        self.site.as_ref().map_or(0, parts) ^ u64::from(*self.has_tokens)
     }
 }
 
@@ -234,17 +236,18 @@ impl Serialize for Conferences {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let all: Vec<(&str, &Conference)> =
             self.iter().map(|(room, it)| (room.as_str(), it)).collect();
-        (&self.site, &self.parents, all, &self.rules).serialize(serializer)
+        (&self.site, &self.parents, all, &self.rules, self.has_tokens).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Conferences {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (site, parents, all, rules): (_, _, Vec<(String, Conference)>, _) =
+        let (site, parents, all, rules, has_tokens): (_, _, Vec<(String, Conference)>, _, _) =
             Deserialize::deserialize(deserializer)?;
         let mut conferences = Self {
             site,
             rules,
+            has_tokens,
             parents,
             ..Self::default()
         };

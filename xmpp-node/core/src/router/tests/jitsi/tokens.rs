@@ -142,3 +142,25 @@ fn the_features_of_a_moderator_end_with_the_role_and_count_in_no_other_room() {
         assert_eq!(meet.reach(name), own);
     }
 }
+
+#[test]
+fn a_guest_who_is_promoted_while_absent_gets_no_more_than_the_moderators_have() {
+    let mut meet = Meet::new(|it| it.token_affiliation = true);
+    meet.attend("teacher", true, Some("outbound-call"));
+    meet.connect("guest@meet.test", true);
+    meet.affiliate("teacher", "guest", "owner");
+    meet.join("guest", ROOM);
+    assert_eq!(meet.reach("guest"), [false, true, false, true]);
+}
+
+#[test]
+fn without_token_login_the_focus_still_chooses() {
+    for (has_tokens, expected) in [(true, &["focus"][..]), (false, &["focus", "guest"])] {
+        let mut meet = Meet::new(|it| it.token_affiliation = true);
+        meet.harness
+            .propose(1, &jitsi_rules::Command::HasTokens(has_tokens).into());
+        meet.arrive("guest");
+        meet.affiliate("focus", "guest", "owner");
+        assert_eq!(meet.moderators(), expected);
+    }
+}
