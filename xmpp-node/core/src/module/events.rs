@@ -64,8 +64,10 @@ pub(crate) enum Event<'a> {
     Authorized(SessionId, &'a TokenClaims),
     /// Something has happened in a room.
     Room(BareJid<'a>, muc::RoomEvent<'a>),
-    /// A moderator has removed the message in this row from the archive of a room.
-    Moderated(BareJid<'a>, &'a Row),
+    /// A moderator has removed the message with this id in a room. If archived, it was in this row.
+    Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
+    /// A message to this user or in this room was removed.
+    Withdrawn(BareJid<'a>),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
     /// A node has read the rows for the lookup with this number, and proposed only their [outline](super::Module::outline).

@@ -166,6 +166,12 @@ impl Module for Push {
         {
             answers::take_undelivered(cx, error);
         }
+        if let Event::Withdrawn(owner) = event
+            && cx.level() >= Level::COMPLETE_REMOVAL
+        {
+            notifications::drop_texts(cx, owner);
+        }
+
         let now = cx.now();
         while matches!(event, Event::Tick)
             && let Some((time, number)) = cx.state(THIS).due.first().copied()

@@ -11,7 +11,7 @@
 //! | `matching` | reads a retraction, and decides whose messages it can remove |
 //! | `versions` | decides which of them it removes |
 //! | `steps` | begins and ends a pending retraction |
-//! | `copies` | removes them from memory |
+//! | `copies`, `windows` | remove them from memory, with bounded work |
 //! | `search`, `rows` | the queries for the stored ones, and their tombstones |
 //! | `files` | deletes their files |
 //! | `remains` | begins all this after a moderator or an administrator has removed a message |
@@ -27,6 +27,7 @@ mod rows;
 mod search;
 mod steps;
 mod versions;
+mod windows;
 
 use serde::{Deserialize, Serialize};
 
@@ -179,8 +180,8 @@ impl Module for Retractions {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if let Event::Moderated(room, row) = event
-            && let Some(remains) = Remains::of_moderated(cx, row)
+        if let Event::Moderated(room, id, row) = event
+            && let Some(remains) = Remains::of_moderated(cx, room, id, row)
         {
             remains.remove(cx, room);
         }

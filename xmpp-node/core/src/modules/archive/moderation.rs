@@ -10,7 +10,7 @@ use crate::module::{Event, MessageId, Outcome};
 use crate::modules::muc::{self, Role};
 use crate::modules::store::{self, Answer, Collection, Lookup, Query, Row, RowId};
 use crate::ns::{FASTEN, MODERATE, RETRACT};
-use crate::router::{Effects, Router, SessionId};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::{Xml, element};
 
@@ -52,6 +52,12 @@ impl<'a> Retraction<'a> {
 
     /// Asks the store whether the message exists.
     pub(super) fn begin(&self, cx: &mut Effects<'_>, sender: SessionId) -> Outcome {
+        if cx.level() >= Level::COMPLETE_REMOVAL && is_unarchived(cx, &self.id) {
+            return self
+                .retract_unarchived(cx)
+                .map_or_else(Outcome::Error, |()| Outcome::Result(Xml::default()));
+        }
+
         match self.check(cx) {
             Ok((_, collection, id)) => store::look_up(
                 cx,
@@ -78,13 +84,19 @@ impl<'a> Retraction<'a> {
         store::reply(cx, lookup, done.map(|()| Xml::default()));
     }
 
-    fn check(&self, router: &Router) -> Result<(BareJid<'_>, Collection, RowId), StanzaCondition> {
+    /// The room, if the sender is one of its moderators.
+    fn moderated_room(&self, router: &Router) -> Result<BareJid<'_>, StanzaCondition> {
         let room = self.room.entity().ok_or(StanzaCondition::ItemNotFound)?;
         let occupant = muc::nick_of(router, &self.from, room)
             .and_then(|nick| muc::find_occupant(router, room, nick));
         if occupant.is_none_or(|it| it.role != Role::Moderator) {
             return Err(StanzaCondition::Forbidden);
         }
+        Ok(room)
+    }
+
+    fn check(&self, router: &Router) -> Result<(BareJid<'_>, Collection, RowId), StanzaCondition> {
+        let room = self.moderated_room(router)?;
         Ok((
             room,
             of_room(router, room).ok_or(StanzaCondition::ItemNotFound)?,
@@ -94,19 +106,7 @@ impl<'a> Retraction<'a> {
 
     fn retract(&self, cx: &mut Effects<'_>, row: &Row) -> Result<(), StanzaCondition> {
         let ((room, collection, _), id, author) = (self.check(cx)?, &self.id, row.peer.as_str());
-        let by = format!(
-            "{room}/{}",
-            muc::nick_of(cx, &self.from, room).unwrap_or_default()
-        );
-        let occupant_id = muc::occupant_id(cx, room, self.from.bare_str());
-        let notice = Notice {
-            room,
-            id,
-            by,
-            occupant_id,
-            reason: self.reason.as_deref(),
-        };
-        let (tombstone, announcement) = notice.stanzas(author, cx.now());
+        let (tombstone, announcement) = self.notice(cx, room).stanzas(author, cx.now());
         let entry = MessageId::of_room(cx, room, &announcement)?
             .ok_or(StanzaCondition::ServiceUnavailable)?;
         MessageId {
@@ -115,7 +115,7 @@ impl<'a> Retraction<'a> {
         }
         .replace(cx, (room, id), author, &tombstone);
         muc::remove_from_history(cx, room, &self.id);
-        cx.emit(Event::Moderated(room, row));
+        cx.emit(Event::Moderated(room, id, Some(row)));
 
         entry.keep(cx, room.as_str(), &announcement, &Xml::default());
         muc::send_to_each(
@@ -126,6 +126,35 @@ impl<'a> Retraction<'a> {
         );
         Ok(())
     }
+
+    /// Only the occupants have got such a message, so only they are told.
+    fn retract_unarchived(&self, cx: &mut Effects<'_>) -> Result<(), StanzaCondition> {
+        let room = self.moderated_room(cx)?;
+        let (_, announcement) = self.notice(cx, room).stanzas(room.as_str(), cx.now());
+
+        muc::remove_from_history(cx, room, &self.id);
+        cx.emit(Event::Moderated(room, &self.id, None));
+        muc::send_to_each(cx, room, &announcement, |_, _| true);
+        Ok(())
+    }
+
+    fn notice<'b>(&'b self, router: &Router, room: BareJid<'b>) -> Notice<'b> {
+        let nick = muc::nick_of(router, &self.from, room).unwrap_or_default();
+        Notice {
+            room,
+            id: &self.id,
+            by: format!("{room}/{nick}"),
+            occupant_id: muc::occupant_id(router, room, self.from.bare_str()),
+            reason: self.reason.as_deref(),
+        }
+    }
+}
+
+/// Whether an id names a position in the log, as that of a message without a row does.
+fn is_unarchived(router: &Router, id: &str) -> bool {
+    let mut parts = id.rsplit('-');
+    let mut position = || Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?));
+    position().is_some_and(|(offset, index)| router.stanza_id(index, offset) == id)
 }
 
 /// Who has retracted the message with an id in a room, and why.

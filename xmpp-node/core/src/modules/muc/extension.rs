@@ -4,6 +4,8 @@
 //! [`route`](super::route) with an [`Admission`]. It learns of what follows by a [`RoomEvent`], and adds to presences and forms by the
 //! hooks `own_presence`, `room_fields` and `describe`. Messages pass the `message_` hooks, and unknown requests go to `room_iq`.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::admin::check_space_for_affiliation;
@@ -265,4 +267,9 @@ pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
         change_room(cx, room, |it| it.history.retain(|said| said.stamp >= time));
     }
     room_history::expire(cx, time);
+}
+
+/// The rooms in which a user has an affiliation.
+pub(in crate::modules) fn affiliated_rooms(router: &Router, user: BareJid<'_>) -> BTreeSet<Jid> {
+    router.state(THIS).affiliated_with(user.as_str())
 }

@@ -1,11 +1,13 @@
 //! Decides when an app server is notified.
 
+use std::collections::BTreeSet;
+
 use super::content::Content;
 use super::notice::Notice;
 use super::registration::{Registration, Unconfirmed};
 use super::{ACK_TIMEOUT, THIS, change, find, is_on};
-use crate::jid::Jid;
-use crate::modules::accounts;
+use crate::jid::{BareJid, Jid};
+use crate::modules::{accounts, muc};
 use crate::router::{Effects, Level, Router, Session, SessionId};
 
 /// How long a connected client has to confirm a call before it gets a VoIP push. Siskin declines a call that it learns of twice.
@@ -189,4 +191,31 @@ pub(super) fn client<'a>(
     let sessions = &router.account(user.entity()?)?.sessions;
     let id = *sessions.get(&registration.resource)?;
     Some((id, router.session(id)?))
+}
+
+/// Turns the texts that wait for a user, or for the occupants and members of a room, into summaries.
+/// They are encrypted, so any of them may be that of a removed message.
+pub(super) fn drop_texts(cx: &mut Effects<'_>, owner: BareJid<'_>) {
+    let room = muc::find_room(cx, owner);
+    let occupants = room
+        .iter()
+        .flat_map(|it| it.occupants.values())
+        .map(|it| it.address.bare_str());
+    let members = room
+        .iter()
+        .flat_map(|it| it.affiliations.keys())
+        .map(String::as_str);
+    let users = BTreeSet::from_iter(occupants.chain(members).chain([owner.as_str()]));
+
+    let registrations = users
+        .into_iter()
+        .filter_map(BareJid::of)
+        .flat_map(|it| super::of(cx, it));
+    let waiting =
+        registrations.filter(|it| matches!(it.state.details.notice, Some(Notice::Text(_))));
+    for number in waiting.map(|it| it.number).collect::<Vec<_>>() {
+        change(cx, number, |it| {
+            it.state.details.notice = Some(Notice::Summary)
+        });
+    }
 }

@@ -9,14 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use memchr::memmem::Finder;
 
 use super::files;
-use super::matching::{Author, Retraction, id_in};
+use super::matching::{Retraction, id_in};
 use super::versions::{Candidate, Versions};
+use super::windows::{Window, windows};
 use crate::jid::BareJid;
+use crate::module::Event;
 use crate::modules::muc;
 use crate::modules::store::RowId;
 use crate::modules::upload::FileId;
 use crate::ns;
-use crate::router::{Effects, Item, Level, Router, SessionId};
+use crate::router::{Effects, Item, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{checked, parsed};
 
@@ -100,7 +102,7 @@ pub(super) fn remove_in_room(
     let history: Vec<_> = history
         .filter_map(|it| Candidate::of(&it.stanza, it.stamp))
         .collect();
-    let queued = said_by(cx, room, &retraction.author);
+    let queued = queued_around(cx, room, &retraction.target);
 
     let (mut ids, mut files) = (Vec::new(), Vec::new());
     for candidates in [history, queued] {
@@ -116,20 +118,32 @@ pub(super) fn remove_in_room(
     files
 }
 
-/// The messages of an author that wait for any occupant of a room, oldest first.
-fn said_by<'a>(router: &'a Router, room: BareJid<'_>, author: &Author) -> Vec<Candidate<'a>> {
-    let Author::Occupant(_, id) = author else {
+/// The messages of a room in the longest queue that has this id, oldest first. All occupants get
+/// the same messages, so one queue stands for the others.
+pub(super) fn queued_around<'a>(
+    router: &'a Router,
+    room: BareJid<'_>,
+    id: &str,
+) -> Vec<Candidate<'a>> {
+    let (finder, windows) = (Finder::new(id), windows(router, room));
+    let has_id = |window: &&Window| window.items(router).any(|it| may_have(it, &finder));
+    let Some(window) = windows.iter().rev().take(PROBED_QUEUES).find(has_id) else {
         return Vec::new();
     };
 
-    // Occupants share most items, so each is parsed once.
-    let (finder, mut items) = (Finder::new(id), BTreeMap::new());
-    for session in clients(router, room) {
-        let own = queue(router, session).filter(|it| may_have(it, &finder));
-        items.extend(own.map(|it| (it.position(), it)));
-    }
-    let candidates = items.into_values().filter_map(Candidate::queued);
-    candidates.filter(|it| it.has_id_by(room)).collect()
+    let of_room = Finder::new(room.as_str());
+    let items = window.items(router).filter(|it| may_have(it, &of_room));
+    let is_said = |it: &Candidate<'_>| {
+        it.has_id_by(room)
+            && it
+                .message
+                .value("from")
+                .is_some_and(|from| BareJid::of(&from) == Some(room))
+    };
+    items
+        .filter_map(Candidate::queued)
+        .filter(is_said)
+        .collect()
 }
 
 /// Removes the versions of a message from the offline queue of a user. Returns their files, and
@@ -150,6 +164,9 @@ pub(super) fn remove_offline(
     );
 
     discard_offline(cx, user, &found.indices);
+    if !found.indices.is_empty() {
+        cx.emit(Event::Withdrawn(user));
+    }
     (found.files, found.has_original)
 }
 
@@ -162,14 +179,17 @@ pub(super) fn remove_queued(
     retraction: &Retraction,
 ) -> Vec<FileId> {
     let (finder, mut files) = (Finder::new(peer), Vec::new());
-    for session in clients(cx, user) {
-        let candidates = queue(cx, session).map(|item| {
+    for window in windows(cx, user) {
+        let candidates = window.items(cx).map(|item| {
             let candidate = may_have(item, &finder).then(|| Candidate::queued(item))?;
             candidate.filter(|it| it.is_between(user, peer))
         });
         let found = find(cx, retraction, candidates);
 
-        cx.withdraw_queued(session, &found.indices);
+        window.withdraw(cx, &found.indices);
+        if !found.indices.is_empty() {
+            cx.emit(Event::Withdrawn(user));
+        }
         files.extend(found.files);
     }
     files
@@ -214,9 +234,9 @@ pub(super) fn remove_by_ids(
         None => has_id(item),
     };
 
-    for session in clients(cx, owner) {
-        let chosen = indices(queue(cx, session), &mut is_chosen);
-        cx.withdraw_queued(session, &chosen);
+    for window in windows(cx, owner) {
+        let chosen = indices(window.items(cx), &mut is_chosen);
+        window.withdraw(cx, &chosen);
     }
     let offline = cx
         .account(owner)
@@ -224,6 +244,7 @@ pub(super) fn remove_by_ids(
         .flat_map(|it| it.offline.items());
     let chosen = indices(offline, &mut is_chosen);
     discard_offline(cx, owner, &chosen);
+    cx.emit(Event::Withdrawn(owner));
 }
 
 /// The versions of a message in one queue.
@@ -274,25 +295,6 @@ fn discard_offline(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: &BTreeSet<us
     }
 }
 
-/// The clients of a user or in a room, from whose queues messages are removed.
-fn clients(router: &Router, owner: BareJid<'_>) -> Vec<SessionId> {
-    match muc::find_room(router, owner) {
-        _ if router.level() < Level::COMPLETE_REMOVAL => Vec::new(),
-        Some(room) => {
-            let recipients = room.occupants.values().flat_map(|it| it.recipients());
-            recipients.filter_map(|it| it.session).collect()
-        }
-        None => router.sessions_of(owner),
-    }
-}
-
-fn queue(router: &Router, session: SessionId) -> impl Iterator<Item = &Item> {
-    router
-        .session(session)
-        .into_iter()
-        .flat_map(|it| it.queue.items())
-}
-
 /// Whether an item is a message with this text among its addresses and ids, or shortly after them.
 fn may_have(item: &Item, text: &Finder<'_>) -> bool {
     let RoutedStanza {
@@ -305,5 +307,7 @@ fn may_have(item: &Item, text: &Finder<'_>) -> bool {
     *kind == Kind::Message && text.find(head).is_some()
 }
 
+/// An id is looked for in so many of the longest queues, so that an unknown one costs little.
+const PROBED_QUEUES: usize = 4;
 /// Enough for what the server puts in front of the content of a message, with the longest JIDs.
 const HEAD_BYTES: usize = 8 << 10;

@@ -2,7 +2,7 @@
 //!
 //! Anybody can write a link, so a file belongs to a message only if the author has uploaded it, and
 //! shortly before. It stays while another message of the author links to it, in the same archive, in
-//! the author's own, or in a room in which the author is.
+//! the author's own, or in a room of which the author is an occupant or a member.
 //! The files of a bridge stay, because a bridge uploads for many people.
 
 use std::collections::BTreeSet;
@@ -21,7 +21,7 @@ use crate::tag::parsed;
 /// The most files that are deleted with one message.
 pub(super) const MAX_FILES: usize = 32;
 /// The most rooms of the author that are searched for other links.
-const MAX_ROOMS: usize = 64;
+const MAX_ROOMS: usize = 256;
 
 /// Reads the head of a file, and then looks for messages that still link to it.
 pub(super) struct FileSearch {
@@ -38,7 +38,7 @@ pub(super) struct FileSearch {
 }
 
 impl FileSearch {
-    /// `None` if the author has not uploaded the file.
+    /// `None` if the author has not uploaded the file, or has too many rooms to search.
     pub(super) fn new(router: &Router, pending: &Pending, file: FileId) -> Option<Self> {
         let (keys, uploader) = (
             keys(router)?,
@@ -46,6 +46,10 @@ impl FileSearch {
         );
 
         let rooms = rooms_of(router, uploader.entity()?);
+        if rooms.len() > MAX_ROOMS {
+            return None;
+        }
+
         let occupants = rooms
             .iter()
             .filter_map(|it| occupant(router, it.entity()?, &uploader));
@@ -83,7 +87,7 @@ impl FileSearch {
     pub(super) fn read(&mut self, page: &Page) {
         if self.queries.pop() == Some(self.file.head_query()) {
             self.head = page.rows.first().and_then(|it| self.file.head(it));
-        } else if page.rows.iter().any(|it| self.still_shares(it)) {
+        } else if !page.is_complete || page.rows.iter().any(|it| self.still_shares(it)) {
             self.head = None;
         }
 
@@ -217,8 +221,8 @@ fn occupant(router: &Router, room: BareJid<'_>, user: &Jid) -> Option<Author> {
     Some(Author::Occupant(room.to_jid(), id))
 }
 
-fn rooms_of(router: &Router, user: BareJid<'_>) -> Vec<Jid> {
-    let mut rooms = BTreeSet::new();
+fn rooms_of(router: &Router, user: BareJid<'_>) -> BTreeSet<Jid> {
+    let mut rooms = muc::affiliated_rooms(router, user);
     for client in router
         .sessions_of(user)
         .into_iter()
@@ -226,5 +230,5 @@ fn rooms_of(router: &Router, user: BareJid<'_>) -> Vec<Jid> {
     {
         rooms.extend(muc::places(router, &client).map(|(room, _)| room.to_jid()));
     }
-    rooms.into_iter().take(MAX_ROOMS).collect()
+    rooms
 }

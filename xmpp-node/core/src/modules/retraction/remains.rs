@@ -10,7 +10,7 @@ use super::{copies, files};
 use crate::jid::{BareJid, Jid};
 use crate::modules::archive::{self, FoundMessage};
 use crate::modules::muc;
-use crate::modules::store::{Data, Row};
+use crate::modules::store::Row;
 use crate::modules::upload::FileId;
 use crate::ns;
 use crate::router::{Added, Effects, Router};
@@ -31,24 +31,42 @@ impl Remains {
     pub(in crate::modules) fn of_deleted(router: &Router, found: &FoundMessage) -> Option<Self> {
         let stored = &found.stored;
         let peer = stored.row.as_ref().map_or(&stored.from, |(.., peer)| peer);
-        let mut remains = Self::read(router, stored.id.clone(), peer, found.time, &found.stanza)?;
+        let mut remains = Self::read(router, stored.id.clone(), peer, found.time, &found.stanza.0)?;
         remains.removed.by_administrator = true;
         Some(remains)
     }
 
     /// Those of a message that a moderator has removed.
-    pub(super) fn of_moderated(router: &Router, row: &Row) -> Option<Self> {
+    pub(super) fn of_moderated(
+        router: &Router,
+        room: BareJid<'_>,
+        id: &str,
+        row: Option<&Row>,
+    ) -> Option<Self> {
+        if let Some(row) = row {
+            return Self::read(
+                router,
+                archive::id_of(row),
+                &row.peer,
+                row.id.time,
+                &row.data.0,
+            );
+        }
+
+        let queued = copies::queued_around(router, room, id);
+        let Candidate { message, time, .. } =
+            queued.iter().find(|it| it.id.as_deref() == Some(id))?;
         Self::read(
             router,
-            archive::id_of(row),
-            &row.peer,
-            row.id.time,
-            &row.data,
+            id.to_owned(),
+            &message.value("from")?,
+            *time,
+            message.whole.as_bytes(),
         )
     }
 
-    fn read(router: &Router, id: String, peer: &str, time: u64, text: &Data) -> Option<Self> {
-        let message = parsed(str::from_utf8(&text.0).ok()?)?;
+    fn read(router: &Router, id: String, peer: &str, time: u64, text: &[u8]) -> Option<Self> {
+        let message = parsed(str::from_utf8(text).ok()?)?;
         let from = Jid::from_normalized(message.value("from").as_deref().unwrap_or(peer)).ok()?;
         let is_in_room = router.is_service(from.domain())
             || message.children().any(|it| it.is("x", ns::MUC_USER));

@@ -15,7 +15,7 @@ pub struct Search {
 enum Task {
     Rows(Box<RowSearch>),
     File(Box<FileSearch>),
-    /// The file is not the author's.
+    /// The file stays.
     Nothing,
 }
 

@@ -7,6 +7,8 @@
 //! `queue_bytes`, and `quota` says what the server's own may take. `state_bytes` bounds all queues
 //! together. If an accepted stanza finds no space, its sender gets `resource-constraint`.
 
+mod tail;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 

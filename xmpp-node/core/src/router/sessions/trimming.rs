@@ -36,9 +36,9 @@ impl Effects<'_> {
     /// One that may have been written keeps its position, because the client's `h` may count it.
     /// An empty headline takes its place, which a client ignores.
     pub(crate) fn withdraw_queued(&mut self, id: SessionId, chosen: &BTreeSet<usize>) {
-        if chosen.is_empty() {
+        let Some(&first) = chosen.first() else {
             return;
-        }
+        };
         let Some(session) = self.router.sessions.get_mut(&id) else {
             return;
         };
@@ -55,7 +55,7 @@ impl Effects<'_> {
         let filler = RoutedStanza::made(Kind::Message, &attributes, "");
 
         let mut withdrawn = Vec::new();
-        for (at, item) in session.queue.take().into_iter().enumerate() {
+        for (at, item) in (first..).zip(session.queue.split_off(first)) {
             if !chosen.contains(&at) {
                 session.queue.push(item);
                 continue;

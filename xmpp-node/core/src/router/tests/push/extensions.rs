@@ -154,3 +154,24 @@ fn an_unusable_key_is_refused_and_level_5_has_no_extensions() {
         }
     }
 }
+
+#[test]
+fn a_waiting_notification_loses_the_text_of_a_retracted_message() {
+    for (to, kind) in [(full("bob"), "chat"), (ROOM.to_owned(), "groupchat")] {
+        let mut place = siskin("");
+        let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
+        for (id, content) in [("m", "<body>secret</body>"), ("r", retract)] {
+            place.say(
+                "ann",
+                "message",
+                &format!("to='{to}' type='{kind}' id='{id}'>{content}"),
+            );
+        }
+
+        let request = one(notified(&mut place));
+        assert!(
+            request.contains("summary") && !request.contains(" iv="),
+            "{request}"
+        );
+    }
+}

@@ -80,7 +80,10 @@ fn a_file_goes_with_the_last_message_in_which_its_author_shares_it() {
         chat.post("bob", cat, "n", &body);
         chat.post("ann", BOB, "m", &body);
 
+        chat.administrate("ann", &format!("<item jid='{BOB}' affiliation='member'/>"));
+        chat.leave("bob");
         chat.remove((By::Author, cat), "n", "look:");
+        chat.enter("bob");
         assert!(chat.is_stored("PHOTO"), "{way:?}");
         chat.remove(way, "m", "look:");
         assert!(!chat.is_stored("PHOTO"), "{way:?}");

@@ -260,3 +260,35 @@ fn level_6_leaves_queues_and_moderated_corrections() {
     assert!(!chat.is_archived("secret"));
     assert_eq!(counts(&chat.queued(session("ann"))), [2, 0]);
 }
+
+#[test]
+fn a_moderator_removes_a_message_of_a_room_whose_archive_is_off() {
+    let mut chat = Chat::new();
+    chat.configure("ann", &[("enablearchiving", "0")]);
+    chat.enter("cat");
+    chat.post_versions(ROOM);
+    let said = chat
+        .take("ann")
+        .into_iter()
+        .find(|it| it.child_text("body").as_deref() == Some("secret one"));
+    let id = said
+        .expect("there")
+        .payload_attribute("id")
+        .expect("an id")
+        .into_owned();
+
+    let request = format!(
+        "<moderate xmlns='{}' id='{id}'><retract xmlns='{}'/></moderate>",
+        ns::MODERATE[1],
+        ns::RETRACT[1]
+    );
+    for (user, answer, left) in [("bob", "forbidden", 4), ("ann", "type='result'", 0)] {
+        assert!(
+            chat.request(user, "set", ROOM, &request)
+                .text
+                .contains(answer)
+        );
+        assert_eq!(counts(&chat.queued(session("cat"))), [left, 3]);
+    }
+    assert!(chat.queued(session("cat")).contains("<moderated "));
+}
