@@ -219,14 +219,8 @@ impl Change {
         let answer = done(client, output, &request, &text).await?;
         kept::warn(kept);
 
-        let had_directory = before.is_some_and(|it| it.directory.is_some());
-        let has_passwords =
-            matches!(&request, Request::PutDomain { domain, .. } if domain.passwords);
-        if self.no_directory && had_directory && has_passwords {
-            say(format_args!(
-                "Warning: the passwords that accounts had before the directory work again\n\
-                 Fix: replace them with `xmpp user password`\n"
-            ));
+        if self.no_directory && before.is_some_and(|it| it.directory.is_some()) {
+            warn_of_former_passwords();
         }
         Ok(answer)
     }
@@ -341,6 +335,14 @@ impl Change {
             text,
         ))
     }
+}
+
+/// Follows the removal of a directory.
+fn warn_of_former_passwords() {
+    say(format_args!(
+        "Warning: with password login, the passwords that accounts had before the directory can \
+         work again\nFix: replace them with `xmpp user password`\n"
+    ));
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Vec<DomainStatus>, Failure> {

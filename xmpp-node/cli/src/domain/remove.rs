@@ -29,7 +29,11 @@ pub(super) async fn remove(
         }
 
         let text = format!("reset {name} to the settings in the configuration files");
-        return done(client, output, &request, &text).await;
+        let answer = done(client, output, &request, &text).await?;
+        if domain.directory.is_some() {
+            super::warn_of_former_passwords();
+        }
+        return Ok(answer);
     }
 
     if users {
@@ -66,7 +70,7 @@ async fn report_room_services(client: &AdminClient, name: &str) {
             );
             say(format_args!(
                 "Warning: the room service {domain} is out of service. Its rooms are erased at {} \
-                 UTC, or when {name} is added again\nFix: to keep them, {fix}\n",
+                 UTC\nFix: to keep them, {fix}\n",
                 erasure.due.shown()
             ));
         }

@@ -284,9 +284,16 @@ fn admit(
     }
 
     let changes_hands = account.subject.as_ref() != Some(&subject);
+    // A new directory links all ordinary accounts, and an administrator must be able to undo that.
+    let keeps_password =
+        account.subject.is_none() && account.disabled.is_none() && *account.mark == Mark::Unmarked;
     link(cx, user, expected, subject)?;
 
     if changes_hands && cx.level() >= Level::ACCOUNT_HANDOVER {
+        if !keeps_password {
+            cx.erase_password(user);
+            set_lacking(cx, user, None);
+        }
         cx.emit(Event::HandedOver(user));
         cx.revoke(user);
     }

@@ -214,7 +214,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         }
         p.note {
             "Room services below this domain go out of service, unless they are set up for other domains too. "
-            "They are erased after " (TENANT_GRACE_DAYS) " days, or when the domain is added again."
+            "They are erased after " (TENANT_GRACE_DAYS) " days."
         }
     };
     admin.dialog(

@@ -163,6 +163,25 @@ fn the_directory_enables_only_whom_it_has_disabled() {
 }
 
 #[test]
+fn a_local_password_survives_only_the_first_link_of_an_ordinary_account() {
+    for (before, expected, survives) in [
+        (import("ann", None), None, true),
+        (disable("ann", DisabledBy::Administrator), None, false),
+        (mark("ann", Mark::Local), None, false),
+        (admit("ann", None, "former"), Some("former"), false),
+    ] {
+        let mut clients = Clients::new(&[]);
+        run(
+            &mut clients,
+            [import("ann", None), before, admit("ann", expected, "s")],
+        );
+
+        let ann = clients.harness.router.user("ann").expect("there");
+        assert_eq!(!ann.credentials.sealed.is_empty(), survives);
+    }
+}
+
+#[test]
 fn a_user_of_the_directory_cannot_set_a_password_here() {
     let mut clients = Clients::new(&[]);
     clients.connect("ann@example.test", false);

@@ -68,6 +68,14 @@ impl Effects<'_> {
         Some(router.removed_generation)
     }
 
+    /// Leaves a user without a password.
+    pub(crate) fn erase_password(&mut self, user: BareJid<'_>) {
+        self.router.users.change(user, |user| {
+            let (generation, sealed) = (user.generation() + 1, Vec::new());
+            user.credentials = SealedSecret { generation, sealed }.into();
+        });
+    }
+
     /// Voids the proofs of a user's clients that have no session yet.
     pub(crate) fn void_proofs(&mut self, user: BareJid<'_>) {
         self.router.users.change(user, |user| {
