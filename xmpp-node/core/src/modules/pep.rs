@@ -177,6 +177,11 @@ impl Module for Pep {
                 markers::move_out(cx, owner);
             }
             Event::Room(room, event) => rooms::follow(cx, room, event),
+            Event::DomainChanged(domain)
+                if cx.level() >= Level::PEP_DOMAIN_CLEANUP && !cx.is_local(domain) =>
+            {
+                subscriptions::forget_domain(cx, domain);
+            }
             Event::InitialPresence(session) => send_subscribed_items(cx, session),
             Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
             Event::RemoteInterested(owner, client, nodes) => {
@@ -219,13 +224,7 @@ impl Module for Pep {
             Entity::Room(_) | Entity::RoomService => &[VCARD],
             Entity::User(user) if router.is_anonymous(user) => &[],
             Entity::User(_) => discovery::FEATURES,
-            // The domain has no nodes, but some clients ask it what the nodes of its users can do.
-            Entity::Server(_) => &[
-                PUBSUB,
-                "http://jabber.org/protocol/pubsub#access-whitelist",
-                "http://jabber.org/protocol/pubsub#publish-options",
-                VCARD,
-            ],
+            Entity::Server(_) => discovery::DOMAIN_FEATURES,
         }
     }
 

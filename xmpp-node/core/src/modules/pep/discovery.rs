@@ -9,6 +9,14 @@ use crate::ns;
 use crate::router::Effects;
 use crate::xml::{Xml, element};
 
+/// The domain has no nodes, but some clients ask it what the nodes of its users can do.
+pub(super) const DOMAIN_FEATURES: &[&str] = &[
+    PUBSUB,
+    "http://jabber.org/protocol/pubsub#access-whitelist",
+    "http://jabber.org/protocol/pubsub#publish-options",
+    VCARD,
+];
+
 pub(super) const FEATURES: &[&str] = &[
     PUBSUB,
     "http://jabber.org/protocol/pubsub#access-open",

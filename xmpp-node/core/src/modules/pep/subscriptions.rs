@@ -351,3 +351,19 @@ pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>, removed: &Director
         index(cx, owner, [user.as_str()]);
     }
 }
+
+/// Ends what was granted to names of a removed domain that had no account. Its next tenant could
+/// create them.
+pub(super) fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
+    let infix = format!("@{domain}/");
+    let keys = cx.state(THIS).named.after("").map(|(key, ())| key);
+    let keys: Vec<String> = keys.filter(|it| it.contains(&infix)).cloned().collect();
+
+    for key in keys {
+        if let Some(user) = BareJid::of(bare(&key)) {
+            forget(cx, user, &Directory::EMPTY);
+        }
+        // `index` skips a domain that is no longer local.
+        cx.change_state(THIS, |it| it.named.remove(&key));
+    }
+}

@@ -303,6 +303,8 @@ impl Level {
     pub const ROOM_LIST_EDITS: Self = V0_5;
     /// Room services and rooms forget removed users and domains.
     pub const ROOM_SERVICE_CLEANUP: Self = V0_5;
+    /// PEP nodes forget all names of a removed domain, also those without an account.
+    pub const PEP_DOMAIN_CLEANUP: Self = V0_5;
     /// Upload limits that an administrator has not set follow the present defaults.
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.
