@@ -1,0 +1,83 @@
+"""The facts that hold according to the model. `observed` reports the same for the real node."""
+
+from collections.abc import Iterator
+
+from .model import Model
+from .state import NAMES, PUSH, SESSIONS, State
+
+
+def facts(model: Model) -> Iterator[str]:
+    state = model.state
+    yield from (f"link {it} works" for it in state.links())
+    yield from (f"{it} is the server's contact" for it in state.lists["contacts"])
+
+    for name in NAMES:
+        secrets = [secret for secret, works in model.logins(name).items() if works]
+        yield from (f"{name} logs in with {it}" for it in secrets)
+        if secrets:
+            yield from _of_new_session(state, name)
+        if name in state.accounts:
+            yield from _of_devices(state, name, can_resume=bool(secrets))
+            yield from _of_push(state, name)
+
+
+def _of_new_session(state: State, name: str) -> Iterator[str]:
+    yield from (f"{name} reads the note of {it}" for it in state.accounts[name].devices)
+    if name in state.lists["readers"]:
+        yield f"{name} reads the private node"
+
+    for place, room in state.rooms.items():
+        if room.permits("senders", name) and room.permits("creators", name):
+            yield f"{name} creates a room beside {place}"
+        if room.may_enter(name):
+            yield f"{name} enters {place}"
+            yield from _of_reader(state, name, place)
+            if room.may_speak(name):
+                yield f"{name} speaks in {place}"
+            if room.affiliation(name) in ("admin", "owner"):
+                yield f"{name} moderates {place}"
+
+
+def _of_reader(state: State, who: str, place: str) -> Iterator[str]:
+    yield f"{who} reads the archive of {place}"
+    if "archived" in state.rooms[place].settings:
+        yield f"{who} finds the new message in {place}"
+
+
+def _of_devices(state: State, name: str, can_resume: bool) -> Iterator[str]:
+    account = state.accounts[name]
+    for key, devices in account.devices.items():
+        if "erasure" not in account.reasons:
+            yield f"the file of {key} is served"
+        if "token" in devices.live:
+            yield f"the token of {key} logs in as {name}"
+
+        for kind in devices.live & SESSIONS:
+            yield f"{name} has the session {kind}-{key}"
+            if kind == "desk" or can_resume and not devices.has_former_password:
+                yield from (f"{kind}-{key} receives the message to {it}" for it in (name, *devices.rooms))
+
+        for place, room in state.rooms.items() if "desk" in devices.live else ():
+            if place in devices.rooms or room.may_enter(name):
+                yield from _of_reader(state, f"desk-{key}", place)
+            if place in devices.rooms and room.may_speak(name):
+                yield f"desk-{key} speaks in {place}"
+            if place in devices.rooms and room.affiliation(name) in ("admin", "owner"):
+                yield f"desk-{key} moderates {place}"
+
+
+def _of_push(state: State, name: str) -> Iterator[str]:
+    account = state.accounts[name]
+    if account.reasons:
+        return
+
+    attended = {place for key in account.having(SESSIONS) for place in account.devices[key].rooms}
+    for key, devices in account.devices.items():
+        for kind in (it.removesuffix(" push") for it in devices.live & PUSH):
+            yield f"{kind}-{key} is notified of a direct message"
+
+            has_session = kind in devices.live
+            for place, room in state.rooms.items():
+                is_absent = not has_session or place not in attended
+                if has_session and place in devices.rooms or is_absent and room.notifies_absent(name):
+                    yield f"{kind}-{key} is notified of {place}"

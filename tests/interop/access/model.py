@@ -1,0 +1,299 @@
+"""What each step does according to the manual. A step returns `REFUSED` if the server must refuse it."""
+
+from copy import deepcopy
+
+from . import model_directory, model_import
+from .model_directory import Entry
+from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Devices, Room, State, require
+
+REFUSED = "refused"
+
+
+class Model:
+    """`state` is in the cluster. All else is outside it, and outlasts a restore."""
+
+    def __init__(self) -> None:
+        board = Room({"ann": "member", "bob": "member"}, {"members_only", "archived"})
+        self.state = State(rooms={"hall": Room(), "board": board})
+        self.state.lists["inviters"] = {"ann"}
+        self.backup: State | None = None
+        self.entries = {name: Entry(f"person-{name}") for name in model_import.USERS}
+        self.exports = [model_import.FIRST]
+        #: The secrets that people know for each name, oldest first.
+        self.secrets: dict[str, list[str]] = {name: [] for name in NAMES}
+
+        self.take("import_again 0 confirmed")
+
+    def take(self, step: str) -> str | None:
+        """Raises `Inapplicable` before it changes anything."""
+        method, *arguments = step.split()
+        outcome = getattr(self, method)(*arguments)
+
+        if self.state.directory == "ldap":
+            model_directory.synchronise(self.state, self.entries)
+        for name, account in self.state.accounts.items():
+            for devices in account.devices.values():
+                devices.rooms = {it for it in devices.rooms if self.state.rooms[it].may_stay(name)}
+
+        for name, known in self.secrets.items():
+            present = self.present_secrets(name)
+            known[:] = [it for it in known if it not in present] + present
+        return outcome
+
+    def present_secrets(self, name: str) -> list[str]:
+        account, entry = self.state.accounts.get(name), self.state.directory and self.entries.get(name)
+        return [it for it in (account and account.password, entry and entry.person) if it]
+
+    def logins(self, name: str) -> dict[str, bool]:
+        """Whether each recent secret logs in. Attempts that change an account are left to steps."""
+        found = {}
+        for secret in filter(None, [*self.secrets[name][-4:], self.exports[-1].get(f"password/{name}")]):
+            trial = deepcopy(self.state) if self.state.directory else self.state
+            works = model_directory.log_in(trial, self.entries, name, secret)
+            if trial == self.state:
+                found[secret] = works
+        return found
+
+    def secret(self, name: str) -> str | None:
+        return next((secret for secret, works in self.logins(name).items() if works), None)
+
+    def _account(self, name: str) -> Account:
+        require(name in self.state.accounts)
+        return self.state.accounts[name]
+
+    def _room(self, room: str) -> Room:
+        require(not self.state.rooms[room].is_suspended)
+        return self.state.rooms[room]
+
+    # Users
+
+    def connect(self, name: str, key: str) -> None:
+        account = self._account(name)
+        require(self.secret(name) and len(account.having(SESSIONS)) < 2 and len(account.having(PUSH)) < 4)
+
+        rooms = {it for it, room in self.state.rooms.items() if room.may_enter(name)}
+        account.devices[key] = Devices(set(EVERYTHING), rooms)
+        if not self.state.may_invite(name):
+            account.devices[key].live.remove("invitation")
+
+    def change_own_password(self, name: str, key: str, password: str) -> str | None:
+        account = self._account(name)
+        require(key in account.having({"desk"}))
+        if account.owner or account.devices[key].has_former_password:
+            return REFUSED
+
+        account.replace_password(password)
+        account.end(SESSIONS)
+        account.devices[key].live.add("desk")
+        account.devices[key].has_former_password = False
+
+    # Administration
+
+    def add(self, name: str, password: str) -> None:
+        require(name not in self.state.accounts)
+        self.state.accounts[name] = model_directory.new_local_account(self.state, password)
+
+    def set_password(self, name: str, password: str) -> None:
+        self._account(name).replace_password(password)
+        self._account(name).overrule({"directory"})
+
+    def disable(self, name: str) -> None:
+        self._account(name).disable("administrator")
+
+    def enable(self, name: str) -> None:
+        account = self._account(name)
+        require(account.reasons)
+        account.overrule(account.reasons)
+
+    def lock_out(self, name: str, password: str) -> None:
+        account = self._account(name)
+        account.end(EVERYTHING)
+        if self.state.directory:
+            account.disable("administrator")
+        else:
+            account.replace_password(password)
+
+    def revoke_tablet(self, name: str, key: str) -> None:
+        account = self._account(name)
+        require(key in account.having({"token", "tablet push"}))
+        account.devices[key].live -= {"token", "tablet push"}
+        account.end({"invitation"})
+
+    def remove(self, name: str) -> None:
+        self._account(name)
+        self.state.forget(name)
+
+    def rename(self, name: str, new: str) -> str | None:
+        state, account = self.state, self._account(name)
+        require(new not in state.accounts)
+        if "erasure" in account.reasons or new in state.invitations.values() or any(name in it for it in state.service_lists()):
+            return REFUSED
+
+        for room in state.rooms.values():
+            if own := room.affiliations.get(name):
+                room.affiliate(new, own if own == "outcast" else max(own, room.affiliations.get(new, own), key=RANKS.index))
+        for names in state.lists.values():
+            if name in names:
+                names.add(new)
+
+        state.forget(name)
+        state.accounts[new] = account
+        account.end(SESSIONS | PUSH | BEARER)
+        if account.origin:
+            account.origin.is_changed_here = True
+
+    def set_list(self, kind: str, name: str) -> None:
+        require(kind != "inviters" or name == EVERYBODY or name in self.state.accounts)
+        self.state.lists[kind] = {name}
+
+    def replace_tenant(self) -> None:
+        hall = self.state.rooms["hall"]
+        is_banned = hall.affiliations.get(EVERYBODY) == "outcast"
+        for name in *NAMES, EVERYBODY:
+            self.state.forget(name)
+        if is_banned:
+            hall.affiliate(EVERYBODY, "outcast")
+
+        self.state.directory, self.state.invitations = None, {}
+        self.state.rooms["board"] = Room(settings={"members_only", "archived"})
+
+    # Erasures
+
+    def schedule_erasure(self, target: str) -> None:
+        if target in NAMES:
+            self._account(target).disable("erasure")
+        else:
+            self._room(target).is_suspended = True
+
+    def cancel_erasure(self, target: str) -> None:
+        if target in NAMES:
+            require("erasure" in self._account(target).reasons)
+            self._account(target).reasons.remove("erasure")
+        else:
+            require(self.state.rooms[target].is_suspended)
+            self.state.rooms[target].is_suspended = False
+
+    def erase_now(self, name: str) -> None:
+        require("erasure" in self._account(name).reasons)
+        self.state.forget(name)
+
+    # Invitations
+
+    def invite(self, name: str, link: str) -> None:
+        require(not self.state.directory and name not in self.state.accounts)
+        kept = {key: it for key, it in self.state.invitations.items() if it != name or name == "anybody"}
+        self.state.invitations = kept | {link: name}
+
+    def offer_reset(self, name: str, link: str) -> None:
+        require(not self.state.directory and not self._account(name).reasons)
+        self._account(name).reset = link
+
+    def redeem(self, link: str, name: str, password: str) -> str | None:
+        state, meant = self.state, self.state.links().get(link)
+        require(meant)
+        if meant != name and (meant != "anybody" or state.is_taken(name)):
+            return REFUSED
+
+        state.invitations.pop(link, None)
+        for inviter in state.accounts.values():
+            if link in inviter.devices:
+                inviter.devices[link].live.remove("invitation")
+
+        account = state.accounts.setdefault(name, Account())
+        account.replace_password(password)
+        account.end(EVERYTHING)
+
+    # Directories
+
+    def use_directory(self, kind: str) -> None:
+        require(not self.state.directory)
+        self.state.directory = kind
+
+    def hire(self, name: str, person: str) -> None:
+        self.entries[name] = Entry(person)
+
+    def set_entry(self, name: str, status: str) -> None:
+        require(name in self.entries and self.entries[name].status not in (status, "deleted"))
+        self.entries[name] = Entry(self.entries[name].person, status)
+
+    def rename_entry(self, name: str, new: str) -> None:
+        present = {key for key, it in self.entries.items() if it.status != "deleted"}
+        require(name in present and new not in present)
+        self.entries[new], self.entries[name] = self.entries[name], Entry(self.entries[name].person, "deleted")
+
+    def log_in(self, name: str) -> str | None:
+        require(self.state.directory and name in self.entries and self.entries[name].person not in self.logins(name))
+        return None if model_directory.log_in(self.state, self.entries, name, self.entries[name].person) else REFUSED
+
+    def link(self, name: str) -> str | None:
+        account, entry = self._account(name), self.entries.get(name)
+        require(self.state.directory)
+        if self.state.directory != "ldap":
+            account.link("next")
+        elif entry and entry.status == "open" and not model_directory.has_other_account(self.state, name, entry.person):
+            account.link(entry.person)
+        else:
+            return REFUSED
+
+    # Rooms
+
+    def affiliate(self, room: str, name: str, affiliation: str, _by: str) -> None:
+        require(name not in self._room(room).lists.get("owners", ()))
+        require(name != EVERYBODY or affiliation not in ("admin", "owner"))
+        self._room(room).affiliate(name, affiliation)
+
+    def toggle(self, room: str, setting: str, _by: str) -> None:
+        self._room(room).settings ^= {setting}
+
+    def set_service(self, room: str, kind: str, name: str) -> None:
+        lists = self._room(room).lists
+        if name == "unset":
+            require(kind in lists)
+            del lists[kind]
+        else:
+            require((kind, name) != ("owners", EVERYBODY))
+            lists[kind] = {name}
+
+    def invite_to_room(self, room: str, name: str) -> None:
+        found = self._room(room)
+        require(name in self.state.accounts and found.affiliation(name) == "none")
+        if "members_only" in found.settings:
+            found.affiliate(name, "member")
+
+    def register_nickname(self, room: str, name: str) -> None:
+        require(self.secret(name) and name not in self._room(room).affiliations)
+
+    def recreate_board_with_password(self) -> None:
+        self.state.rooms["board"] = Room(settings={"password", "archived"}, lists=self._room("board").lists)
+        for account in self.state.accounts.values():
+            for devices in account.devices.values():
+                devices.rooms.discard("board")
+
+    # Imports and backups
+
+    def import_change(self, key: str, value: str, answer: str) -> None:
+        require(self.exports[-1][key] != value)
+        self._import(self.exports[-1] | {key: value}, answer)
+
+    def import_again(self, age: str, answer: str) -> None:
+        require(int(age) < len(self.exports))
+        self._import(self.exports[-1 - int(age)], answer)
+
+    def _import(self, export: model_import.Export, answer: str) -> None:
+        self._room("hall")
+        self.exports.append(export)
+        model_import.merge(self.state, export, answer == "confirmed")
+
+    def back_up(self) -> None:
+        self.backup = deepcopy(self.state)
+
+    def restore(self) -> str | None:
+        require(self.backup and self.backup != self.state)
+        self.state = deepcopy(self.backup)
+        self.state.invitations = {}
+        for account in self.state.accounts.values():
+            account.end(SESSIONS | BEARER)
+
+        # The first synchronisation may disable users before the command lists them.
+        if self.state.directory != "ldap":
+            return f"lists {sorted(name for name, it in self.state.accounts.items() if not it.reasons)}"

@@ -1,0 +1,140 @@
+"""The facts that real clients find. No attempt changes a right, and each wait ends with an answer of the server."""
+
+import secrets
+from collections.abc import Iterator
+from contextlib import closing
+
+from raw_client.protocol import Silence, Unexpected
+
+from .app import HOST, NOTARY, PUBSUB, SERVICES, App, address, form
+from .state import NAMES, ROOMS
+from .world import World
+
+NEWEST = "<set xmlns='http://jabber.org/protocol/rsm'><max>1</max><before/></set>"
+
+
+def facts(world: World) -> Iterator[str]:
+    text = secrets.token_hex(4)
+    sessions = world.sessions()
+    yield from (f"{name} has the session {it}" for name in NAMES for it in sessions[name])
+
+    yield from _write_to_everybody(world, text)
+    yield from _of_desks(world, text)
+    yield from _of_phones(world, sessions, text)
+    yield from _of_tokens_and_links(world)
+
+    contacts = str(world.ask("show_contacts"))
+    yield from (f"{it} is the server's contact" for it in NAMES if address(it) in contacts)
+
+    for name in NAMES:
+        for secret in world.model.logins(name):
+            if app := world.authenticated(name, secret):
+                yield f"{name} logs in with {secret}"
+                yield from _of_new_session(app, name, text)
+
+    # The next step must find the phones asleep.
+    world.sessions()
+
+
+def _write_to_everybody(world: World, text: str) -> Iterator[str]:
+    world.notified()
+    for room in ROOMS:
+        world.host.enter(address(room), "host")
+
+    for what, kind, recipients in ("a direct message", "chat", NAMES), *((it, "groupchat", [it]) for it in ROOMS):
+        if world.held:
+            world.pass_push_interval()
+        for it in recipients:
+            world.host.write(address(it), f"{text} {it}", kind)
+        world.host.news()
+        yield from (f"{it} is notified of {what}" for it in world.notified())
+
+
+def _received(app: App, who: str, text: str) -> list[str]:
+    bodies = (it.findtext(".//{*}body", "") for it in app.news())
+    return [f"{who} receives the message to {it.split()[1]}" for it in bodies if it.startswith(text)]
+
+
+def _of_desks(world: World, text: str) -> Iterator[str]:
+    for key, held in world.held.items():
+        if not held.desk:
+            continue
+        try:
+            yield from _received(held.desk, f"desk-{key}", text)
+        except Silence:
+            raise
+        except (Unexpected, OSError):
+            held.desk.close()
+            held.desk = None
+            continue
+
+        for room in ROOMS:
+            yield from _of_reader(held.desk, f"desk-{key}", room, text)
+            yield from _of_occupant(held.desk, f"desk-{key}", room)
+
+
+def _of_phones(world: World, sessions: dict[str, list[str]], text: str) -> Iterator[str]:
+    # With the new password, such a phone would renew its push registration.
+    outdated = {key for account in world.model.state.accounts.values() for key, it in account.devices.items() if it.has_former_password}
+
+    for name, resources in sessions.items():
+        for key, held in world.held.items():
+            secret = f"phone-{key}" in resources and key not in outdated and world.model.secret(name)
+            phone = secret and world.authenticated(name, secret)
+            if phone and phone.resume(held.phone_session, held.phone_handled):
+                yield from _received(phone, f"phone-{key}", text)
+                phone.fall_asleep()
+                held.phone_handled = phone.handled
+
+
+def _of_tokens_and_links(world: World) -> Iterator[str]:
+    accounts = world.model.state.accounts
+    for key, held in world.held.items():
+        for name in {held.name} | {name for name, it in accounts.items() if key in it.devices}:
+            with closing(world.dial()) as app:
+                if app.log_in_by_token(key, name, held.token):
+                    yield f"the token of {key} logs in as {name}"
+
+        if world.web.ask_now("GET", held.file).status == 200:
+            yield f"the file of {key} is served"
+
+        # A slot works only once, so it is tried only after it should have ended.
+        has_ended = not any(key in it.having({"slot"}) for it in accounts.values())
+        if has_ended and world.web.ask_now("PUT", held.slot, body=b"x").status == 201:
+            yield f"the slot of {key} takes a file"
+
+    for key, token in world.links.items():
+        with closing(world.dial()) as app:
+            if app.present(token):
+                yield f"link {key} works"
+
+
+def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
+    app.start("browser")
+    yield from (f"{name} reads the note of {it}" for it in app.archive("", form("urn:xmpp:mam:2", {"with": NOTARY})))
+    if app.may("get", f"<pubsub xmlns='{PUBSUB}'><items node='private'/></pubsub>", HOST):
+        yield f"{name} reads the private node"
+
+    for room in ROOMS:
+        yield from _of_reader(app, name, room, text)
+        if app.enter(address(room), name):
+            yield f"{name} enters {room}"
+            yield from _of_occupant(app, name, room)
+        if app.enter(f"{name}-{text}@{SERVICES[room]}", name):
+            yield f"{name} creates a room beside {room}"
+    app.end()
+
+
+def _of_reader(app: App, who: str, room: str, text: str) -> Iterator[str]:
+    found = app.archive(address(room), NEWEST)
+    if found is not None:
+        yield f"{who} reads the archive of {room}"
+    if found == [f"{text} {room}"]:
+        yield f"{who} finds the new message in {room}"
+
+
+def _of_occupant(app: App, who: str, room: str) -> Iterator[str]:
+    if app.speak(address(room)):
+        yield f"{who} speaks in {room}"
+        if app.moderate(address(room)):
+            yield f"{who} moderates {room}"

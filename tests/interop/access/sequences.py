@@ -1,0 +1,102 @@
+"""Generates a sequence from a seed. It needs only the model, so a seed means the same for every build."""
+
+import random
+from contextlib import suppress
+
+from .model import Model
+from .model_directory import KINDS
+from .state import NAMES, RANKS, ROOMS, SESSIONS, Inapplicable
+
+#: The weight of each step, by feature. `a|b` is a choice, and `_variables` has the other words.
+FEATURES = {
+    "credentials": {
+        "set_password {name} {password}": 2,
+        "change_own_password {name} {devices} {password}": 3,
+        "lock_out {name} {password}": 1,
+        "revoke_tablet {name} {devices}": 2,
+        "disable {name}": 2,
+    },
+    "names": {
+        "remove {name}": 3,
+        "rename {any} {any}": 12,
+        "set_list inviters|contacts|readers {name}": 2,
+        "replace_tenant": 0.5,
+    },
+    "erasures": {
+        "schedule_erasure {name}|{name}|{room}": 5,
+        "cancel_erasure {name}|{room}": 20,
+        "erase_now {name}": 3,
+    },
+    "invitations": {
+        "invite anybody|{any} {link}": 3,
+        "offer_reset {name} {link}": 2,
+        "redeem {working} {any} {password}": 5,
+        "set_list inviters {name}|domain": 1,
+    },
+    "directory": {
+        "use_directory {directory}": 15,
+        "hire {name} {person}": 2,
+        "set_entry {name} open|open|closed|closed|deleted": 8,
+        "rename_entry {name} {any}": 3,
+        "log_in {name}": 20,
+        "link {name}": 2,
+    },
+    "rooms": {
+        "affiliate {room} {name}|{name}|domain {affiliation} app|command": 6,
+        "toggle {room} members_only|members_only|moderated|moderated|password|archived app|command": 5,
+        "invite_to_room {room} {any}": 2,
+        "register_nickname {room} {any}": 2,
+        "recreate_board_with_password": 0.3,
+    },
+    "services": {"set_service {room} owners|senders|creators {name}|{any}|domain|unset": 9},
+    "imports": {
+        "import_change password/{user} {password} {answer}": 2,
+        "import_change account/{user} enabled|enabled|disabled|deleted {answer}": 5,
+        "import_change hall/{user} none|member|outcast {answer}": 4,
+        "import_change reader/{user}|reader/{user}|members_only yes|no {answer}": 4,
+        "import_again 0|1|2|3 {answer}": 3,
+    },
+    "backups": {"back_up": 3, "restore": 3},
+}
+#: Without these, a sequence would soon have no access left to lose.
+RENEWALS = {"add {name} {password}": 10, "enable {name}": 4, "connect {name} {new_devices}": 0.7}
+
+
+def generate(seed: int, length: int) -> list[str]:
+    """Each seed prefers three features and one name, so that the steps of these features meet."""
+    dice = random.Random(seed)
+    preferred, user = dice.sample(list(FEATURES), 3), dice.choice(["ann", "bob"])
+    usual = {step: weight * (1 if name in preferred else 0.1) for name, steps in FEATURES.items() for step, weight in steps.items()}
+
+    model, steps = Model(), []
+    while len(steps) < length:
+        is_anybody_inside = any(it.having(SESSIONS) for it in model.state.accounts.values())
+        weights = usual | RENEWALS | ({} if is_anybody_inside else {"connect {name} {new_devices}": 25})
+        (pattern,) = dice.choices(list(weights), list(weights.values()))
+
+        variables = _variables(model, user, len(steps))
+        words = (dice.choice(it.split("|")) for it in pattern.split())
+        step = " ".join(it.format(**{name: dice.choice(values) for name, values in variables.items()}) for it in words)
+        with suppress(Inapplicable):
+            model.take(step)
+            steps.append(step)
+    return steps
+
+
+def _variables(model: Model, user: str, number: int) -> dict[str, list[str]]:
+    devices = [key for it in model.state.accounts.values() for key in it.having({"desk", "tablet push"})]
+    return {
+        "name": [*NAMES, user, user, user],
+        "user": ["ann", "bob", user, user],
+        "any": list(NAMES),
+        "room": list(ROOMS),
+        "affiliation": [*RANKS, "none"],
+        "directory": [*KINDS, "ldap"],
+        "answer": ["unconfirmed", "unconfirmed", "confirmed"],
+        "devices": devices or ["none"],
+        "working": list(model.state.links()) or ["none"],
+        "password": [f"password-{number}"],
+        "person": [f"person-{number}"],
+        "link": [f"l{number}"],
+        "new_devices": [f"d{number}"],
+    }

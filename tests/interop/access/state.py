@@ -1,0 +1,185 @@
+"""The data of the model, and the rights that follow from it."""
+
+from dataclasses import dataclass, field
+
+#: Few names make it likely that several features meet in one account.
+NAMES = "ann", "bob", "cyd"
+#: `hall` is imported, and in a shared room service. `board` is in the tenant's own service.
+ROOMS = "hall", "board"
+#: Stands for the users' domain in a list.
+EVERYBODY = "domain"
+RANKS = "outcast", "none", "member", "admin", "owner"
+
+SESSIONS = {"desk", "phone"}
+PUSH = {"phone push", "tablet push"}
+#: What works without a session or a password.
+BEARER = {"token", "invitation"}
+EVERYTHING = SESSIONS | PUSH | BEARER | {"slot"}
+
+
+class Inapplicable(Exception):
+    """The step makes no sense in this state, and is skipped."""
+
+
+def require(condition: object) -> None:
+    if not condition:
+        raise Inapplicable
+
+
+@dataclass
+class Devices:
+    """What one `connect` has opened: a connected desk, a sleeping phone and a logged-out tablet."""
+
+    live: set[str]
+    #: The rooms that desk and phone are in.
+    rooms: set[str]
+    has_former_password: bool = False
+
+
+@dataclass
+class Origin:
+    """What imports have brought for an account."""
+
+    name: str
+    was_disabled: bool
+    passwords: set[str]
+    is_changed_here: bool = False
+
+
+@dataclass
+class Account:
+    password: str | None = None
+    reasons: set[str] = field(default_factory=set)
+    #: The ID of its owner in the directory, `unknown` without IDs, or `next` after a confirmation.
+    owner: str | None = None
+    #: Who may link it by its name: `anybody`, `nobody`, or an ID.
+    open_to: str = "anybody"
+    #: Whether an administrator has overruled the directory.
+    is_exempt: bool = False
+    origin: Origin | None = None
+    reset: str | None = None
+    devices: dict[str, Devices] = field(default_factory=dict)
+
+    def end(self, parts: set[str]) -> None:
+        for it in self.devices.values():
+            it.live -= parts
+            if it.has_former_password and "phone" not in it.live:
+                it.live.discard("phone push")
+        if "token" in parts:
+            self.reset = None
+
+    def disable(self, reason: str) -> None:
+        self.reasons.add(reason)
+        self.end(EVERYTHING - PUSH)
+
+    def overrule(self, reasons: set[str]) -> None:
+        self.is_exempt |= "directory" in reasons & self.reasons
+        self.reasons = self.reasons - reasons
+
+    def replace_password(self, password: str, is_imported: bool = False) -> None:
+        self.password, self.owner = password, None
+        if self.origin and not is_imported:
+            self.origin.is_changed_here = True
+
+        for it in self.devices.values():
+            it.has_former_password = True
+        self.end(BEARER | {"tablet push"})
+
+    def link(self, owner: str) -> None:
+        if owner != self.owner:
+            self.end(EVERYTHING)
+        self.owner, self.is_exempt = owner, False
+        self.reasons.discard("directory")
+
+    def having(self, parts: set[str]) -> list[str]:
+        return [key for key, it in self.devices.items() if it.live & parts]
+
+
+@dataclass
+class Room:
+    """A persistent room, and the service that it has to itself."""
+
+    affiliations: dict[str, str] = field(default_factory=dict)
+    #: Some of `members_only`, `moderated`, `password` and `archived`.
+    settings: set[str] = field(default_factory=lambda: {"archived"})
+    #: The `owners`, `senders` and `creators` of the service, if they are set.
+    lists: dict[str, set[str]] = field(default_factory=dict)
+    is_suspended: bool = False
+
+    def permits(self, kind: str, name: str) -> bool:
+        is_listed = bool({name, EVERYBODY} & self.lists.get(kind, {EVERYBODY}))
+        return not self.is_suspended and (is_listed or name in self.lists.get("owners", ()))
+
+    def affiliate(self, name: str, affiliation: str) -> None:
+        self.affiliations[name] = affiliation
+        if affiliation == "none":
+            del self.affiliations[name]
+
+    def affiliation(self, name: str) -> str:
+        if name in self.lists.get("owners", ()):
+            return "owner"
+        return self.affiliations.get(name) or self.affiliations.get(EVERYBODY, "none")
+
+    def is_member(self, name: str) -> bool:
+        return self.affiliation(name) not in ("outcast", "none")
+
+    def may_stay(self, name: str) -> bool:
+        is_welcome = self.is_member(name) or "members_only" not in self.settings
+        return self.permits("senders", name) and self.affiliation(name) != "outcast" and is_welcome
+
+    def may_enter(self, name: str) -> bool:
+        """No user knows the password of a room."""
+        return self.may_stay(name) and ("password" not in self.settings or self.affiliation(name) == "owner")
+
+    def may_speak(self, name: str) -> bool:
+        return self.is_member(name) or "moderated" not in self.settings
+
+    def notifies_absent(self, name: str) -> bool:
+        is_private_group = self.settings - {"moderated"} == {"members_only", "archived"}
+        return is_private_group and self.affiliations.get(name, "outcast") != "outcast" and self.may_enter(name)
+
+
+@dataclass
+class State:
+    """What the cluster stores, and so what a backup contains."""
+
+    accounts: dict[str, Account] = field(default_factory=dict)
+    rooms: dict[str, Room] = field(default_factory=dict)
+    #: The `inviters`, the `contacts` of the server, and the `readers` of a private PEP node.
+    lists: dict[str, set[str]] = field(default_factory=lambda: {"inviters": set(), "contacts": set(), "readers": set()})
+    #: The name in each invitation of an administrator, or `anybody`.
+    invitations: dict[str, str] = field(default_factory=dict)
+    #: The names that have lost an account.
+    freed: set[str] = field(default_factory=set)
+    directory: str | None = None
+    #: The source's last value of each entry, and the rights that imports have taken away.
+    imported: dict[str, object] = field(default_factory=dict)
+    withdrawn: set[str] = field(default_factory=set)
+
+    def service_lists(self) -> list[set[str]]:
+        return [names for room in self.rooms.values() for names in room.lists.values()]
+
+    def forget(self, name: str) -> None:
+        if self.accounts.pop(name, None):
+            self.freed.add(name)
+        self.invitations = {key: it for key, it in self.invitations.items() if it != name}
+        for names in *self.lists.values(), *self.service_lists():
+            names.discard(name)
+        for room in self.rooms.values():
+            room.affiliate(name, "none")
+
+    def is_taken(self, name: str) -> bool:
+        """Whether an invitee cannot choose this name."""
+        lists = self.accounts, self.freed, self.invitations.values(), self.lists["inviters"], self.lists["contacts"], *self.service_lists()
+        return any(name in it for it in lists) or any(it.affiliations.get(name, "outcast") != "outcast" for it in self.rooms.values())
+
+    def may_invite(self, name: str) -> bool:
+        return not self.directory and bool({name, EVERYBODY} & self.lists["inviters"])
+
+    def links(self) -> dict[str, str]:
+        """The name for which each working link sets a password, or `anybody`."""
+        found = {key: name for key, name in self.invitations.items() if name not in self.accounts}
+        for name, account in self.accounts.items():
+            found |= {account.reset: name} if account.reset else {}
+            found |= {key: "anybody" for key in account.having({"invitation"}) if self.may_invite(name)}
+        return {} if self.directory else found

@@ -1,0 +1,72 @@
+"""Compares a real node with the model of docs/concepts/access.md. `access/__init__.py` explains how.
+
+| Variable | Effect |
+|---|---|
+| `XMPP_ACCESS_SEEDS=0..100` | plays these seeds |
+| `XMPP_ACCESS_STEPS='connect ann d1; disable ann'` | plays these steps instead, as a failure prints them |
+"""
+
+import os
+
+import pytest
+
+from access.play import play, shorten
+from access.sequences import FEATURES, generate
+from harness import Harness
+from installation import released
+
+LENGTH = 30
+#: Together, they take every kind of step, and use every kind of directory.
+USUAL_SEEDS = [4, 56, 74, 160]
+#: Faults of release 0.4.0: the steps, and a fact that is wrong after them.
+FAULTS = {
+    "reused name": ("set_service board owners bob; remove bob; add bob another", "bob enters board"),
+    "excluded user": ("connect ann d1; set_service board senders bob", "tablet-d1 is notified of board"),
+    "former holder": ("connect ann d1; use_directory oidc; log_in ann", "desk-d1 receives the message to ann"),
+    "older export": ("import_change password/ann newer unconfirmed; import_again 1 unconfirmed", "ann logs in with first-of-ann"),
+    "next tenant": ("set_list readers cyd; replace_tenant; add cyd another", "cyd reads the private node"),
+    "locked entry": (
+        "set_entry bob closed; use_directory ldap; import_change password/bob newer unconfirmed",
+        "bob logs in with newer",
+    ),
+}
+
+
+def chosen_seeds() -> list[int | None]:
+    if "XMPP_ACCESS_STEPS" in os.environ:
+        return [None]
+    if span := os.environ.get("XMPP_ACCESS_SEEDS"):
+        return list(range(*map(int, span.split(".."))))
+    return USUAL_SEEDS
+
+
+@pytest.mark.ceiling(200)
+@pytest.mark.parametrize("seed", chosen_seeds())
+def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed: int | None) -> None:
+    steps = os.environ["XMPP_ACCESS_STEPS"].split("; ") if seed is None else generate(seed, LENGTH)
+
+    if failure := play(harness.binaries, steps):
+        print(f"before shortening: {failure}")
+        pytest.fail(f"seed {seed}: {shorten(harness.binaries, failure, seconds=90)}", pytrace=False)
+
+
+def test_the_usual_seeds_take_every_kind_of_step() -> None:
+    taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
+
+    assert {step.split()[0] for steps in FEATURES.values() for step in steps} <= taken
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_the_model_finds_a_fault_of_release_0_4_that_this_build_lacks(harness: Harness, fault: str) -> None:
+    line, fact = FAULTS[fault]
+    steps = line.split("; ")
+
+    assert f"unexpected: {fact}" in play(released("bfe4ffb"), steps, only_at_end=True).differences
+    assert play(harness.binaries, steps, only_at_end=True) is None
+
+
+def test_shortening_keeps_only_the_steps_that_cause_a_fault() -> None:
+    programs, cause = released("bfe4ffb"), ["register_nickname hall bob", "toggle hall members_only app"]
+    failure = play(programs, ["disable ann", cause[0], "add cyd another", cause[1], "enable ann"])
+
+    assert shorten(programs, failure, seconds=200).steps == cause
