@@ -48,7 +48,8 @@ def test_an_administrator_reviews_members_and_turns_archives_off(release: Path, 
 
         assert node.shown("room review") == {f"hall@{ROOMS}": [ann, bob], f"yard@{ROOMS}": [ann]}
         assert f"{bob}, member (possibly self-registered)" in node.printed("room show hall")
-        for line in (f"set hall --member {bob}", "review hall --remove", "review yard --keep"):
+        assert "--yes" in node.run("room review hall --remove").stderr
+        for line in (f"set hall --member {bob}", "review hall --remove --yes", "review yard --keep"):
             node.printed(f"room {line}")
         assert node.shown("room review") == {}
         members = [[it["jid"] for it in node.shown(f"room show {room}")["affiliations"]] for room in ("hall", "yard")]

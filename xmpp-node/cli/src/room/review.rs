@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{AffiliationName, Request, RoomSettings, call};
 use xmpp_node_client::admin::AdminClient;
 
 use crate::terminal::inline;
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Review {
@@ -19,6 +19,9 @@ pub(crate) struct Review {
     /// End the memberships of the listed members of this room.
     #[arg(long, requires = "name")]
     remove: bool,
+    /// Skip the confirmation prompt for --remove.
+    #[arg(long)]
+    yes: bool,
 }
 
 /// The addresses of members, by the address of their room.
@@ -44,6 +47,20 @@ impl Review {
             }
             "Success: confirmed these members"
         } else if self.remove {
+            if !self.yes {
+                let warning = format!(
+                    "These memberships will end, even those of invited users who have only reserved a nickname: {}",
+                    inline(
+                        &found
+                            .values()
+                            .flatten()
+                            .cloned()
+                            .collect::<Vec<_>>()
+                            .join(", ")
+                    )
+                );
+                prompt::confirmed(&warning, "remove", "--yes")?;
+            }
             affiliate(client, &found, AffiliationName::None).await?;
             "Success: removed these members"
         } else {

@@ -280,8 +280,7 @@ impl Module for Muc {
             removal::forget_former_users(cx);
         }
         if cx.level() == Level::OCCUPANT_REVIEW {
-            let why = (Some(307), Some(rights::EXCLUDED));
-            departures::leave_rooms_together(cx, why, rights::is_excluded);
+            rights::remove_all_excluded(cx);
         }
     }
 

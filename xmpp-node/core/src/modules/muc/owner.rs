@@ -5,7 +5,7 @@ use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::departures::{end_if_empty, remove_full, take_occupant};
 use super::extension::{RoomEvent, emit};
 use super::guards::{guard_changes, has_guards};
-use super::privacy::Submission;
+use super::privacy::{Submission, protect_new_room};
 use super::rights::Review;
 use super::settings::{ARCHIVING, archive_field, archive_switch};
 use super::{
@@ -77,7 +77,7 @@ pub(super) fn handle_owner_iq(
     Ok(Outcome::Result(Xml::default()))
 }
 
-/// Applies the whole form of an owner, or nothing.
+/// Applies or refuses the form of an owner.
 fn submit(
     cx: &mut Effects<'_>,
     request: &RoomRequest<'_>,
@@ -102,6 +102,7 @@ fn submit(
     if cx.level() >= Level::UNMET_PRIVACY_FIELDS
         && let Some(text) = submission.objection()?
     {
+        protect_new_room(cx, request.room, new, is_archived);
         let error = request
             .stanza
             .error_reply(StanzaCondition::NotAcceptable, Some(&text));

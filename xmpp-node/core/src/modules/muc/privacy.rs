@@ -6,10 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::HISTORY;
+use super::rights::Review;
+use super::room::LOCKED_MS;
 use super::settings::{archive_switch, values_of};
-use super::{Affiliation, Role, Room, RoomSettings};
+use super::{Affiliation, Role, Room, RoomSettings, change_room, extras, find_room};
 use crate::data_form::DataForm;
 use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::router::Effects;
 use crate::tag::Child;
 
 /// A form that an owner has submitted, and its effect.
@@ -27,8 +31,8 @@ impl Submission<'_> {
     pub(super) fn objection(&self) -> Result<Option<String>, StanzaCondition> {
         if let Some(name) = self.unmet_fixed_field()? {
             return Ok(Some(format!(
-                "The room service does not let owners change muc#roomconfig_{name}. Nothing was \
-                 changed: keep its value, or ask the administrator"
+                "The room service does not let owners change muc#roomconfig_{name}. Submit the \
+                 form again with its present value, or ask the administrator"
             )));
         }
 
@@ -38,7 +42,7 @@ impl Submission<'_> {
         Ok(fields.into_iter().find_map(|(var, value)| {
             let advice = self.alternative_to(var, value.trim())?;
             Some(format!(
-                "This server does not support {var}. Nothing was changed: {advice}"
+                "This server does not support {var}. Correct the form: {advice}"
             ))
         }))
     }
@@ -147,4 +151,37 @@ impl Submission<'_> {
         let mut all = self.room.affiliations.iter();
         all.any(|(jid, it)| *it == affiliation && jid != self.sender && !listed.contains(jid))
     }
+}
+
+/// Gives a new room the protections of a refused form. Otherwise the room would open with its
+/// defaults, and a client that ignores the error would get less privacy by the refusal.
+pub(super) fn protect_new_room(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    asked: RoomSettings,
+    is_archived: bool,
+) {
+    // A service may open its rooms at once.
+    let is_new = |room: &Room| {
+        room.locked || room.occupants.len() == 1 && cx.now() < room.created + LOCKED_MS
+    };
+    if !find_room(cx, name).is_some_and(is_new) {
+        return;
+    }
+
+    if !is_archived {
+        extras::set_archived(cx, name, false);
+    }
+    let review = Review::begin(cx, name, |_| true);
+    change_room(cx, name, |Room { settings, .. }| {
+        settings.members_only |= asked.members_only;
+        settings.moderated |= asked.moderated;
+        settings.public &= asked.public;
+        settings.shows_addresses &= asked.shows_addresses;
+        settings.open_invitations &= asked.open_invitations;
+        if !asked.password.is_empty() {
+            settings.password = asked.password;
+        }
+    });
+    review.finish(cx, None, ("", ""));
 }

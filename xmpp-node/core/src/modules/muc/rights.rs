@@ -14,8 +14,9 @@ use super::departures::{remove_full, remove_occupants};
 use super::extension::{RoomEvent, emit};
 use super::guards::{TOLD, admitted_as, is_banned};
 use super::presence::change_occupant;
-use super::{Affiliation, Role, Room, THIS, find_occupant, find_room};
+use super::{Affiliation, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
+use crate::module::Fact;
 use crate::router::{Effects, Level, Router};
 
 /// The rights of some occupants of a room before a change.
@@ -80,6 +81,7 @@ impl Review {
         };
 
         let (mut leaving, mut staying) = (Vec::new(), Vec::new());
+        let mut has_excluded = false;
         for (nick, before) in &self.before {
             let Some(occupant) = room.occupants.get(nick) else {
                 continue;
@@ -96,7 +98,7 @@ impl Review {
                     leaving.push(removed(nick, 321, why));
                 }
                 Err(Refusal::NotMember) => leaving.push(removed(nick, 322, why)),
-                Err(Refusal::Excluded) => leaving.push(removed(nick, 307, ("", EXCLUDED))),
+                Err(Refusal::Excluded) => has_excluded = true,
                 Ok(default) => {
                     let role = before.next_role(occupant.role, after.effective, default);
                     let is_owner = |it: &Rights| it.effective == Affiliation::Owner;
@@ -111,6 +113,9 @@ impl Review {
         let audience = room.occupants.len() - leaving.len();
         if !leaving.is_empty() {
             remove_occupants(cx, name, leaving);
+        }
+        if has_excluded {
+            remove_excluded(cx, name);
         }
         for (nick, role, is_essential) in staying {
             // Telling a full room of everybody's new role would take a million stanzas.
@@ -160,6 +165,39 @@ pub(super) fn is_excluded(router: &Router, address: &Jid, room: BareJid<'_>) -> 
     service.is_some_and(|it| !it.admits(address))
 }
 
+/// Removes the occupants whom their services have excluded below [`Level::OCCUPANT_REVIEW`].
+pub(super) fn remove_all_excluded(cx: &mut Effects<'_>) {
+    let rooms: Vec<Jid> = cx.state(THIS).iter().map(|(jid, _)| jid.to_jid()).collect();
+    for room in rooms.iter().filter_map(Jid::entity) {
+        remove_excluded(cx, room);
+    }
+}
+
+/// A mistake in the senders must erase no archive. So a temporary room that has one stays, and ends
+/// when it next becomes empty.
+fn remove_excluded(cx: &mut Effects<'_>, name: BareJid<'_>) {
+    let Some(room) = find_room(cx, name) else {
+        return;
+    };
+    let excluded = room
+        .occupants
+        .iter()
+        .filter(|(_, it)| is_excluded(cx, &it.address, name));
+    let leaving: Vec<_> = excluded
+        .map(|(nick, _)| removed(nick, 307, ("", EXCLUDED)))
+        .collect();
+    if leaving.is_empty() {
+        return;
+    }
+
+    let needs_pin = !room.traits.pinned && cx.holds(Fact::HasMessages(name));
+    change_room(cx, name, |it| it.traits.pinned |= needs_pin);
+    remove_occupants(cx, name, leaving);
+    if needs_pin {
+        change_room(cx, name, |it| it.traits.pinned = false);
+    }
+}
+
 /// Tells only the occupant itself. Others learn the role with its next presence.
 fn change_role_quietly(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, role: Role) {
     change_occupant(cx, room, nick, |it| it.role = role);
@@ -177,4 +215,4 @@ fn change_role_quietly(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, role
 }
 
 /// The reason for a removal by the list of senders.
-pub(super) const EXCLUDED: &str = "The room service no longer admits this user";
+const EXCLUDED: &str = "The room service no longer admits this user";

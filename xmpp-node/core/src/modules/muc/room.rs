@@ -16,7 +16,7 @@ use crate::stanza::RoutedStanza;
 
 /// A room opens with its default settings if its creator has not configured it within this time, in milliseconds. Some
 /// clients never do.
-const LOCKED_MS: u64 = 60_000;
+pub(super) const LOCKED_MS: u64 = 60_000;
 /// Admins and owners who may enter beyond the most occupants.
 const RESERVED: usize = 20;
 /// The bytes that a room counts for in addition to its content.

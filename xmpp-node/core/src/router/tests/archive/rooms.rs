@@ -54,6 +54,27 @@ fn a_room_stores_nothing_while_its_archive_is_off() {
 }
 
 #[test]
+fn a_mistake_in_the_senders_erases_no_archive_of_a_temporary_room() {
+    let mut chat = Chat::new();
+    chat.chat("ann", "text");
+    for senders in [vec!["exmaple.test".to_owned()], Vec::new()] {
+        chat.set_service(
+            &[],
+            crate::modules::muc::ServicePolicy {
+                senders,
+                ..Default::default()
+            },
+        );
+    }
+    assert!(chat.room().occupants.is_empty());
+    assert_eq!(chat.query("ann", ROOM, &[], "").bodies, ["text"]);
+
+    chat.enter("ann");
+    chat.leave("ann");
+    assert_eq!(chat.harness.router.rooms().count(), 0);
+}
+
+#[test]
 fn only_those_who_could_enter_a_room_read_its_archive() {
     let affiliation = |it: &str| format!("<item jid='cat@example.test' affiliation='{it}'/>");
     for (fields, item, may) in [

@@ -236,3 +236,20 @@ fn no_room_is_created_that_apps_would_confuse_with_another() {
         );
     }
 }
+
+#[test]
+fn a_new_room_stays_private_if_its_first_form_is_refused() {
+    let mut place = Place::new();
+    place.enter("ann");
+    let fields = [
+        ("membersonly", "1"),
+        ("publicroom", "0"),
+        ("historylength", "0"),
+    ];
+    assert_eq!(place.configure("ann", &fields), "not-acceptable");
+
+    place.harness.index += 60;
+    place.enter("bob");
+    assert_eq!(place.heard("bob"), ["bob!registration-required"]);
+    assert!(!place.room().settings.public);
+}
