@@ -25,6 +25,11 @@ FAULTS = {
     "former holder": ("connect ann d1; use_directory oidc; log_in ann", "desk-d1 receives the message to ann"),
     "older export": ("import_change password/ann newer unconfirmed; import_again 1 unconfirmed", "ann logs in with first-of-ann"),
     "next tenant": ("set_list readers cyd; replace_tenant; add cyd another", "cyd reads the private node"),
+    "inherited ban": (
+        "remove bob; add bob another; toggle hall members_only app; "
+        "import_change hall/bob outcast confirmed; import_change hall/bob member confirmed",
+        "bob enters hall",
+    ),
     "locked entry": (
         "set_entry bob closed; use_directory ldap; import_change password/bob newer unconfirmed",
         "bob logs in with newer",

@@ -68,7 +68,8 @@ def _follows(state: State, key: str, here: object, source: object, is_held: bool
 def _affiliation(state: State, name: str, source: str, is_confirmed: bool) -> None:
     hall, key = state.rooms["hall"], f"hall/{name}"
     here = hall.affiliations.get(name, "none")
-    if source == "member" and here != "member" and not _is_theirs(state, name):
+    would_gain = here == "none" or here == state.imported.get(key) == "outcast"
+    if source == "member" and would_gain and not _is_theirs(state, name):
         source = "none"
 
     gives_back = here == "outcast" or source == "member" and key in state.withdrawn

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::muc::Affiliation;
-use xmpp_core::modules::origins::{self, Command, List, Topic, Verdict};
+use xmpp_core::modules::origins::{self, Change, Command, List, Topic, Verdict};
 use xmpp_core::modules::transfer::{self, Part, PepNode};
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::merge::{Merge, MergeOutcome, Merged};
@@ -130,12 +130,14 @@ pub fn spare_reused(router: &Router, request: &Merge, command: &mut Command, don
     if reused.is_empty() {
         return;
     }
-    // An entry that exists here is compared as usual, because its absence from the list would remove it.
+    // Absence from the list removes an entry that exists here, so such an entry is compared as
+    // usual unless it would gain a right.
     let owner = merge.owner.entity();
     if owner.is_some_and(|it| transfer::progress(router, it).is_ok()) {
         let mut changes = origins::plan(router, command).changes;
         changes.retain(|it| {
-            matches!(it.topic, Topic::Contacts | Topic::Affiliations) && it.here.is_none()
+            matches!(it.topic, Topic::Contacts | Topic::Affiliations)
+                && (it.here.is_none() || may_gain(it))
         });
         reused.retain(|jid| changes.iter().any(|it| it.key == *jid));
     }
@@ -159,6 +161,20 @@ pub fn spare_reused(router: &Router, request: &Merge, command: &mut Command, don
             name,
         );
     }
+}
+
+/// Whether an existing contact or affiliation would follow the source to a right that is not lower.
+fn may_gain(change: &Change) -> bool {
+    let rank = |word: Option<&str>| match word {
+        Some("owner") => 3,
+        Some("admin" | "both") => 2,
+        Some("member" | "to" | "from") => 1,
+        _ => 0,
+    };
+
+    change.verdict != Verdict::Stays
+        && change.affects_rights
+        && rank(change.source) >= rank(change.here)
 }
 
 /// The same for the members and subscribers of PEP nodes.
