@@ -66,7 +66,7 @@ pub(crate) enum Event<'a> {
     Room(BareJid<'a>, muc::RoomEvent<'a>),
     /// A moderator has removed the message with this id in a room. If archived, it was in this row.
     Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
-    /// A message to this user or in this room was removed.
+    /// A message to this user or in this room was removed, or a recipient may no longer read it.
     Withdrawn(BareJid<'a>),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),

@@ -455,7 +455,14 @@ fn check_route(router: &Router, session: &Session, local: &str) {
 pub(super) fn check(router: &Router) {
     check_consistency(router);
     for (name, room) in router.rooms().filter(|_| router.level >= Level::GUARDS) {
-        let stays = room.settings.persistent || room.traits.pinned;
+        // A room keeps its archive when its service excludes the last occupant.
+        let has_archive = |jid: BareJid<'_>| router.holds(crate::module::Fact::HasMessages(jid));
+        let stays = room.settings.persistent
+            || room.traits.pinned
+            || router.level >= Level::OCCUPANT_REVIEW
+                && router
+                    .room_jid(name)
+                    .is_some_and(|it| it.entity().is_some_and(has_archive));
         assert!(stays || !room.occupants.is_empty(), "{name} is empty");
     }
 }

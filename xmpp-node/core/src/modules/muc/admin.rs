@@ -19,7 +19,7 @@ use super::{
 use super::{extras, legacy, shares};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Fact, Outcome};
+use crate::module::{Event, Fact, Outcome};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -302,6 +302,13 @@ pub(in crate::modules) fn change_affiliation(
     }
     if cx.state(THIS).affiliation(name, address) != old {
         announce_affiliation(cx, name, address, new, why.1);
+    }
+    if cx.level() >= Level::OCCUPANT_REVIEW
+        && old >= Affiliation::Member
+        && new < Affiliation::Member
+        && let Some(user) = BareJid::of(address).filter(|it| cx.is_local(it.domain()))
+    {
+        cx.emit(Event::Withdrawn(user));
     }
 
     for (room, review) in reviews {

@@ -13,6 +13,7 @@ use super::{
     RoomSettings, ServicePolicy, THIS, Traits, find_room, set_extras, shares,
 };
 use crate::jid::Jid;
+use crate::module::Event;
 use crate::modules::erasure::{self, Target};
 use crate::modules::incarnation;
 use crate::router::{ConfigureError, Effects, Level, Party, Priority};
@@ -170,6 +171,7 @@ pub(super) fn store_service(cx: &mut Effects<'_>, new: RoomService) {
             (service.admits(jid), service.is_owner(jid.bare_str()))
         };
         for room in rooms_of(cx, &new, None).iter().filter_map(Jid::entity) {
+            cx.emit(Event::Withdrawn(room));
             reviews.push(Review::begin(cx, room, |it| {
                 rights(&old, it) != rights(&new, it)
             }));

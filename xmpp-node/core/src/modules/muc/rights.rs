@@ -16,7 +16,7 @@ use super::guards::{TOLD, admitted_as, is_banned};
 use super::presence::change_occupant;
 use super::{Affiliation, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
-use crate::module::Fact;
+use crate::module::{Event, Fact};
 use crate::router::{Effects, Level, Router};
 
 /// The rights of some occupants of a room before a change.
@@ -112,6 +112,11 @@ impl Review {
 
         let audience = room.occupants.len() - leaving.len();
         if !leaving.is_empty() {
+            let addresses = leaving.iter().filter_map(|it| room.occupants.get(&it.nick));
+            let addresses: Vec<Jid> = addresses.map(|it| it.address.clone()).collect();
+            for user in addresses.iter().filter_map(Jid::entity) {
+                cx.emit(Event::Withdrawn(user));
+            }
             remove_occupants(cx, name, leaving);
         }
         if has_excluded {

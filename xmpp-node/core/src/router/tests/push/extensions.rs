@@ -175,3 +175,20 @@ fn a_waiting_notification_loses_the_text_of_a_retracted_message() {
         );
     }
 }
+
+#[test]
+fn a_waiting_notification_loses_its_text_when_its_recipient_is_banned() {
+    for is_absent_member in [false, true] {
+        let mut place = siskin("");
+        if is_absent_member {
+            place.administrate("ann", &format!("<item jid='{BOB}' affiliation='member'/>"));
+            place.configure("ann", &[("membersonly", "1"), ("persistentroom", "1")]);
+            place.leave("bob");
+        }
+        place.chat("ann", "secret");
+        place.administrate("ann", &format!("<item jid='{BOB}' affiliation='outcast'/>"));
+
+        let request = one(notified(&mut place));
+        assert!(!request.contains(" iv="), "{request}");
+    }
+}
