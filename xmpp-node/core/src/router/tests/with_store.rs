@@ -60,8 +60,14 @@ impl Harness {
             // A gap would erase the rows of an owner that is not listed.
             let owners = store::Owners::of(&self.router);
             for record in journal.after(0) {
-                if let store::Change::Put(of, _) = record.change {
-                    assert!(!owners.is_orphan(of), "{of:?} has no owner");
+                if let store::Change::Put(of, row) = &record.change
+                    && owners.is_orphan(*of)
+                {
+                    // A bridge stops being an owner when its last file expires.
+                    let has_expired = owners.erasures(&[*of]).iter().any(
+                        |it| matches!(it, store::Change::Expire(_, since) if row.id.time < *since),
+                    );
+                    assert!(has_expired, "{of:?} has no owner");
                 }
             }
             journal
