@@ -147,7 +147,7 @@ fn a_remote_namesake_gets_no_service_of_the_local_user() {
     let publish = "<pubsub xmlns='http://jabber.org/protocol/pubsub'><publish node='n'><item><p/></item></publish></pubsub>";
     for (kind, to, payload, expected) in [
         ("get", ANN, "<query xmlns='jabber:iq:roster'/>", unavailable),
-        ("set", ANN, roster, unavailable),
+        ("set", ANN, roster, "forbidden"),
         ("set", &client, roster, unavailable),
         (
             "get",
