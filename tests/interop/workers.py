@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from xdist.workermanage import WorkerController
 
-#: A worker computes for about a quarter of its time. This leaves room for peaks, and for the Kubernetes stories.
-WORKERS_PER_CORE = 3
+#: With more, tests of third-party software and of floods miss their deadlines.
+WORKERS_PER_CORE = 2
 #: ports.py has room for so many.
 MOST_WORKERS = 12
 
