@@ -289,7 +289,16 @@ async def test_failed_stores_stop_no_bridge_and_keep_the_last_complete_one_from_
     assert list(broken.directory.glob("volume/store-*/store.sqlite"))
 
 
-async def test_a_survivor_with_a_gap_says_so_and_goes_on(cluster: StoreCluster) -> None:
+@pytest.fixture
+def unused_cluster() -> Iterator[StoreCluster]:
+    """In the shared cluster, the offline messages of earlier tests add records to the journal a minute later."""
+    with configured() as made:
+        made.form().nodes[0].ask("set_chat", {})
+        yield made
+
+
+async def test_a_survivor_with_a_gap_says_so_and_goes_on(unused_cluster: StoreCluster) -> None:
+    cluster = unused_cluster
     ann, bob = cluster.users()
     eve, _ = cluster.users()
     *lost, survivor = await aside(cluster.settled)
