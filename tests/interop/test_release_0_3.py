@@ -2,6 +2,8 @@
 
 import pytest
 
+import belongings
+from former_servers import Client
 from harness import wait_until
 from release_0_3 import ChatCluster
 from upgrades import assert_backup_is_restored_whole, assert_upgrades_and_goes_back, assert_whole, released_directory
@@ -36,7 +38,7 @@ def test_an_unset_file_limit_follows_the_level(backend: str) -> None:
     with released_directory(ChatCluster, backend) as cluster:
         host = cluster.nodes[0]
         cluster.wait_for_store(host)
-        client = cluster.site(host).people(1)[0]
+        client = Client(cluster.site(host), belongings.ANN)
 
         def is_granted() -> bool:
             return ask(client, 50 << 20).get("type") == "result"
