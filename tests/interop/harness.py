@@ -16,6 +16,7 @@ A node that a test kills or stops stays down until `await cluster.whole()`, or u
 """
 
 import asyncio
+import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
@@ -30,11 +31,13 @@ from raw_client.stream import Stream
 from waiting import CEILING, LOOK, eventually, wait_until
 
 __all__ = [
-    "CEILING", "DOMAIN", "LOOK", "SASL", "TOLERANT", "Authority", "Bridge", "Cluster", "Ended", "Harness", "Node", "Server", "Stream",
-    "client_header", "encoded", "eventually", "need", "trusting", "wait_until",
+    "CEILING", "DOMAIN", "LOOK", "PYTHON", "SASL", "TOLERANT", "Authority", "Bridge", "Cluster", "Ended", "Harness", "Node", "Server",
+    "Stream", "client_header", "encoded", "eventually", "need", "trusting", "wait_until",
 ]
 
 Server = Cluster | Node
+#: Runs a test file as a script, which has no conftest.py to find `raw_client`.
+PYTHON = "env", f"PYTHONPATH={Path(__file__).resolve().parents[1]}", sys.executable
 
 
 @dataclass(frozen=True)

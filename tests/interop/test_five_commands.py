@@ -18,7 +18,7 @@ import pytest
 
 from clients import Client
 from conftest import binaries
-from harness import eventually, wait_until
+from harness import PYTHON, eventually, wait_until
 from hosts import ROOT, Host, network
 
 DOMAIN, PASSWORD, OTHERS = "example.test", "correct horse battery", "192.0.2.1"
@@ -71,7 +71,7 @@ def test_five_commands_make_a_cluster_in_which_people_chat_while_a_host_fails(ho
 
     typed(third, "xmpp user add romeo", given=PASSWORD)
     pid = (first.directory / "state/lock").read_text().strip()
-    chatted = others.run(sys.executable, __file__, file, second.directory / "domain-ca.crt", pid)
+    chatted = others.run(*PYTHON, __file__, file, second.directory / "domain-ca.crt", pid)
     assert chatted.returncode == 0, chatted
     assert first.run("xmpp", "status").returncode == 3
 

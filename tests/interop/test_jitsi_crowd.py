@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import LOOK, Cluster, Node
+from harness import LOOK, PYTHON, Cluster, Node
 from meeting import MUC, ROOMS, Party, admin, codes, hang_up, installation, moderator
 from raw_client.protocol import condition
 
@@ -68,7 +68,7 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     await cluster.whole()
     nodes, pipe, priority = cluster.nodes, asyncio.subprocess.PIPE, os.nice(0)
-    command = sys.executable, __file__, cluster.directory, cluster.binaries, str(cluster.port)
+    command = *PYTHON, __file__, cluster.directory, cluster.binaries, str(cluster.port)
     other = await asyncio.create_subprocess_exec(*command, stdin=pipe, stdout=pipe)
     try:
         assert await other.stdout.readline() == b"ready\n"
