@@ -1,7 +1,7 @@
 //! The chat rooms, as the snapshot contains them from version 7 on.
 //!
 //! Every later build reads these bytes, so the types below and those of their fields may gain only
-//! [`Added`](crate::router::Added) fields.
+//! [`Added`] fields.
 
 use std::collections::BTreeMap;
 
