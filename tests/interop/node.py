@@ -161,13 +161,13 @@ class Node(Host):
         """The output of `xmpp -o json`."""
         return json.loads(self.printed("-o json", *arguments, given=given).strip() or "null")
 
-    def exchange(self, request: str, fields: dict[str, Any], within: float = 6 * CEILING) -> tuple[int, Json]:
-        """The HTTP status and the answer of the admin API."""
+    def exchange(self, request: str, fields: dict[str, Any], within: float = 6 * CEILING, version: str = "") -> tuple[int, Json]:
+        """The HTTP status and the answer of the admin API. Without a `version`, it is the answer for programs of release 0.4.0."""
         with closing(http.client.HTTPConnection("node")) as connection:
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(within)
             connection.sock.connect(str(self.socket))
-            connection.request("POST", f"/v1/{request}", json.dumps(fields))
+            connection.request("POST", f"/v1/{request}", json.dumps(fields), {"Xmpp-Api-Version": version} if version else {})
             answer = connection.getresponse()
             return answer.status, json.load(answer)
 

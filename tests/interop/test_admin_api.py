@@ -67,7 +67,7 @@ async def test_pages_have_each_user_and_room_once(harness: Harness) -> None:
         for name in "cab":
             node.xmpp("room", "create", name, "--title", f"Hall {name.upper()}")
         assert pages(node, "rooms", limit=2) == [["a", "b"], ["c"]] and pages(node, "rooms", only="online") == [[]]
-        assert node.xmpp("room", "list") == call(node, "list_rooms")
+        assert node.xmpp("room", "list") == node.exchange("list_rooms", {}, version="0.5.0")[1]
         assert [it["name"] for it in node.xmpp("room", "list", "hall b")["rooms"]] == ["b"]
 
 
