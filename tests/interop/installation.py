@@ -30,9 +30,11 @@ class Installation:
     programs: Path
     directory: Path
     port_offset: int
+    #: `jitsi listen` ignores the offset, so tests that run it need different addresses.
+    address: str = "127.0.0.1"
 
     def __enter__(self) -> Self:
-        self.printed(f"init {DOMAIN} --name one --listen 127.0.0.1 --port-offset {self.port_offset}")
+        self.printed(f"init {DOMAIN} --name one --listen {self.address} --port-offset {self.port_offset}")
         return self
 
     def __exit__(self, *_: object) -> None:

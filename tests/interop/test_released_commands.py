@@ -132,7 +132,7 @@ def test_a_script_has_the_same_effect_as_with_the_last_release(release: Path, ha
     # One after the other, so that both nodes have the same paths and ports.
     steps, effects = list(script(harness.port)), []
     for programs in release, harness.binaries:
-        with Installation(programs, harness.directory / "node", port_offset) as node:
+        with Installation(programs, harness.directory / "node", port_offset, "127.0.0.61") as node:
             effects.append([effect(node, step) for step in steps])
         shutil.rmtree(node.directory)
 
