@@ -6,6 +6,7 @@ mod chat;
 mod rooms;
 mod scram;
 mod serving;
+mod tls;
 mod unmanaged;
 
 use std::collections::HashMap;
@@ -19,9 +20,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::BytesMut;
 use ring::pbkdf2;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
@@ -58,17 +57,8 @@ impl Clients {
     /// # Errors
     /// If the file holds no CA.
     pub fn new(ca: &Path, password: &str) -> Result<Self> {
-        let mut roots = RootCertStore::empty();
-        for certificate in CertificateDer::pem_file_iter(ca)? {
-            roots.add(certificate?)?;
-        }
-        let mut config = ClientConfig::builder()
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        // Each client stands for another device, which has no session of TLS to resume.
-        config.resumption = rustls::client::Resumption::disabled();
         Ok(Self {
-            tls: TlsConnector::from(Arc::new(config)),
+            tls: tls::connector(ca)?,
             password: password.to_owned(),
             salted: Mutex::default(),
             numbers: AtomicUsize::new(0),

@@ -29,6 +29,7 @@ use crate::issue::Pair;
 
 /// The cryptographic provider of all programs.
 #[must_use]
+#[allow(deprecated, reason = "ring has no post-quantum key exchange")]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
@@ -36,7 +37,7 @@ pub fn provider() -> Arc<CryptoProvider> {
 /// Makes [`provider`] the default for libraries. Each `main` calls it first; further calls have no effect.
 pub fn install_provider() {
     // The error means that a default is installed already, and only this function installs one.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = Arc::unwrap_or_clone(provider()).install_default();
 }
 
 /// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but not its first one.

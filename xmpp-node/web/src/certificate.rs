@@ -188,6 +188,7 @@ impl ResolvesServerCert for Shown {
     }
 }
 
+#[allow(deprecated, reason = "ring has no post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }

@@ -54,7 +54,9 @@ pub(super) async fn start(server: &Server, ip: &str) -> Member {
     };
     let chain = CertificateDer::pem_slice_iter(&pem("xmpp-0.crt")).collect::<Result<_, _>>();
     let key = PrivateKeyDer::from_pem_slice(&pem("xmpp-0.key")).expect("a key");
-    let config = ServerConfig::builder()
+    let config = ServerConfig::builder_with_provider(xmpp_node_client::tls::provider())
+        .with_safe_default_protocol_versions()
+        .expect("versions")
         .with_no_client_auth()
         .with_single_cert(chain.expect("certificates"), key)
         .expect("a pair");

@@ -71,7 +71,9 @@ impl Ldap {
             roots.add_parsable_certificates(certificates.clone());
             let verifier = ThirdPartyVerifier::new(Some(roots), certificates, true);
             connection = connection.set_config(Arc::new(
-                ClientConfig::builder()
+                ClientConfig::builder_with_provider(xmpp_node_client::tls::provider())
+                    .with_safe_default_protocol_versions()
+                    .expect("the provider has cipher suites of the default versions")
                     .dangerous()
                     .with_custom_certificate_verifier(Arc::new(verifier))
                     .with_no_client_auth(),
