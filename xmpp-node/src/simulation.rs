@@ -55,7 +55,7 @@
 //!
 //! # What a seed repeats
 //! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges
-//! send. It does not decide openraft's election timeouts, the order in which `tokio::select!` and
+//! send. It does not decide the nodes' election timeouts, the order in which `tokio::select!` and
 //! hash maps look at things, the threads that write snapshots, or TLS. So a failure may need
 //! several runs of its seed to come back.
 //!

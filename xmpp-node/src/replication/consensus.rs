@@ -25,18 +25,18 @@
 //! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other whether they can serve.
 //! - [`survivors`], [`recovery`]: a cluster that goes on with one member, or begins from a backup.
 //!
-//! # Why openraft, and why exactly one pre-release
+//! # Why openraft
 //! A node hands leadership over before it stops, and a node that was cut off must not depose the leader when it comes
 //! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on. Version 0.9 has neither,
 //! and it draws the election timeout once for each process, so two nodes could split the votes for ever. The crate
 //! `raft` has had no release since 2023, and leaves storage, network and scheduling to its user.
 //!
-//! The stable 0.10.2 differs much from the alpha that we have tested, so `Cargo.toml` pins one exact version. What is
-//! on disk and between nodes does not depend on it, see [`wire_types`]. The alpha lets a new leader change the members
-//! too early, which [`members`] prevents. To update it:
+//! What is on disk and between nodes does not depend on its version, see [`wire_types`]. But even a
+//! patch release may change its behaviour. To update it:
 //! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`election`], [`wire_types`],
 //!    [`state_machine`] and `log::storage`.
-//! 2. Run the tests of [`log`], among which is openraft's own suite for storage, and those of the cluster.
+//! 2. Run the tests of [`log`], among which is openraft's own suite for storage, those of the cluster, and 100 seeds
+//!    of the simulation.
 //! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both form one cluster.
 //! 4. Run `make bench-failover` and compare the gaps.
 //!
@@ -417,8 +417,8 @@ impl Consensus {
 
     /// Completes when the node must end: the Raft core has failed.
     pub async fn failed(&self) -> String {
-        // These end with the core. Those that say why would wake this task several times for each entry.
-        let mut rare = self.raft.server_metrics();
+        // This ends with the core. The metrics that say why would wake this task several times for each entry.
+        let mut rare = self.raft.watch_vote_progress();
         while rare.changed().await.is_ok() {}
         match &self.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),

@@ -131,3 +131,41 @@ fn under_steady_traffic_the_slower_follower_gets_heartbeats_as_at_rest() {
     }
     assert!((90..150).contains(&longest), "{longest} ms");
 }
+
+#[test]
+fn a_follower_that_gets_committed_entries_syncs_several_at_once() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let slower = (leader + 1) % world.hosts.len();
+    let node = Arc::clone(world.hosts[slower].node().expect("it runs"));
+    let (from, to) = (world.hosts[slower].address, world.hosts[leader].address);
+    for host in &mut world.hosts {
+        host.has_slow_syncs = false;
+    }
+    let counts = || {
+        let metrics = node.metrics.encode();
+        let syncs = metrics.lines().find_map(|it| {
+            it.strip_prefix("xmpp_fsync_seconds_count ")?
+                .parse::<u64>()
+                .ok()
+        });
+        (syncs.expect("is a metric"), node.consensus.committed())
+    };
+
+    let before = counts();
+    for now in 0..2000 {
+        // Its answers come in bursts, so it is not in the quickest majority.
+        world
+            .network
+            .way(from, to, |way| way.blocked = now % 20 != 0);
+        if now % 20 == 0 {
+            node.streams.proposals.propose(&Command::NodeUp);
+        }
+        world.step(false);
+    }
+
+    let after = counts();
+    let (syncs, entries) = (after.0 - before.0, after.1 - before.1);
+    println!("{syncs} syncs for {entries} entries");
+    assert!(4 * syncs < 3 * entries);
+}

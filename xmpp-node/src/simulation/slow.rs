@@ -18,6 +18,7 @@ const SLOW: u64 = 25_000;
 #[test]
 fn a_slow_member_neither_keeps_the_log_nor_the_others_waiting() {
     let _announce = Announce(1);
+    super::log();
     let mut world = World::new(1);
     let leader = world.leader().expect("the cluster is complete");
     let slow = (leader + 1) % world.hosts.len();

@@ -128,7 +128,7 @@ impl Consensus {
         &self,
         request: VoteRequest<TypeConfig>,
     ) -> Option<VoteResponse<TypeConfig>> {
-        if self.holds_lease() && !request.leadership_transfer {
+        if self.holds_lease() && request.leadership_transfer_from.is_none() {
             return Some(VoteResponse::new(self.own_vote(), self.last_log(), false));
         }
         self.vote_despite_lease(request).await
@@ -140,7 +140,8 @@ impl Consensus {
         request: VoteRequest<TypeConfig>,
     ) -> Option<VoteResponse<TypeConfig>> {
         let request = VoteRequest {
-            leadership_transfer: true,
+            // It must be openraft's present vote, which the metrics may not show yet.
+            leadership_transfer_from: self.log.vote(),
             ..request
         };
         self.raft.vote(request).await.ok()

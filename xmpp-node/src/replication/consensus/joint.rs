@@ -1,17 +1,22 @@
-//! Leaves joint configurations that a change of the voters left behind.
+//! Changes the voters, and leaves joint configurations that such a change left behind.
 //!
 //! Raft changes its voters through a joint configuration, in which the old and the new set must both agree. openraft
 //! leaves the second step to the caller. If the caller gives up or loses leadership, the cluster stays joint, and a
 //! quorum needs more nodes than an administrator expects.
+//!
+//! openraft would skip the joint configuration where all quorums overlap. Then a promotion could be
+//! committed without a majority of the old voters. One that has missed it, and restarts, would not
+//! count the new voter in its [membership check](super::membership_check).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
+use openraft::{ChangeMembers, Precondition};
 use tracing::{info, warn};
 
+use super::types::{Membership, Payload};
 use super::{Consensus, ConsensusError};
 use crate::runtime::ticks;
 
@@ -57,15 +62,57 @@ impl Consensus {
         }
     }
 
+    /// Edits the set of voters. Former voters stay as learners. The caller holds `changing`.
+    pub(super) async fn edit_voters(
+        &self,
+        edit: impl FnOnce(&BTreeSet<u64>) -> BTreeSet<u64>,
+    ) -> Result<(), ConsensusError> {
+        let present = Arc::clone(
+            &self
+                .raft
+                .server_metrics()
+                .borrow_watched()
+                .membership_config,
+        );
+        let old = present
+            .membership()
+            .get_joint_config()
+            .last()
+            .cloned()
+            .unwrap_or_default();
+        let new = edit(&old);
+
+        if new != old {
+            let members: BTreeMap<_, _> =
+                present.nodes().map(|(id, it)| (*id, it.clone())).collect();
+            let joint = Membership::new(vec![old, new], members)
+                .map_err(|_| ConsensusError::UnknownMember)?;
+            let append = || {
+                let unchanged = Precondition::LastMembershipLogId {
+                    last_membership_log_id: *present.log_id(),
+                };
+                self.raft
+                    .append_membership(joint.clone(), Payload::Blank, [unchanged])
+            };
+            self.change(append).await?;
+        }
+
+        self.keep_new_voters().await
+    }
+
+    async fn keep_new_voters(&self) -> Result<(), ConsensusError> {
+        let nobody = ChangeMembers::AddVoterIds(BTreeSet::new());
+        self.change(|| self.raft.change_membership(nobody.clone(), true))
+            .await
+    }
+
     async fn leave_joint(&self) -> Result<(), ConsensusError> {
         // A change that is still under way finishes itself while this waits for it.
         let _one = self.changing.lock().await;
         if !self.is_joint() {
             return Ok(());
         }
-        let nobody = ChangeMembers::AddVoterIds(BTreeSet::new());
-        self.change(|| self.raft.change_membership(nobody.clone(), true))
-            .await?;
+        self.keep_new_voters().await?;
         info!("completed an interrupted membership change");
         Ok(())
     }

@@ -162,8 +162,7 @@ impl Consensus {
         if ids.is_empty() || !ids.is_subset(&members) {
             return Err(ConsensusError::UnknownMember);
         }
-        self.change(|| self.raft.change_membership(ids.clone(), true))
-            .await
+        self.edit_voters(|_| ids).await
     }
 
     /// Makes a learner a voter. Only on the leader. It adds one voter to those that there are by then, since several
@@ -171,9 +170,7 @@ impl Consensus {
     pub(super) async fn add_voter(&self, id: u64) -> Result<(), ConsensusError> {
         let _one = self.changing.lock().await;
         self.require_leader()?;
-        let add = ChangeMembers::AddVoterIds(BTreeSet::from([id]));
-        self.change(|| self.raft.change_membership(add.clone(), true))
-            .await
+        self.edit_voters(|old| old | &BTreeSet::from([id])).await
     }
 
     /// Removes a member.
@@ -196,9 +193,7 @@ impl Consensus {
     async fn remove(&self, id: u64) -> Result<(), ConsensusError> {
         let ids = BTreeSet::from([id]);
         if self.voters().contains(&id) {
-            let remove = ChangeMembers::RemoveVoters(ids.clone());
-            self.change(|| self.raft.change_membership(remove.clone(), true))
-                .await?;
+            self.edit_voters(|old| old - &ids).await?;
         }
         let remove = ChangeMembers::RemoveNodes(ids);
         self.change(|| self.raft.change_membership(remove.clone(), false))

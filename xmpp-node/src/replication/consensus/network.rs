@@ -19,8 +19,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, v2::RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
-    StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -38,7 +38,7 @@ use super::rpc::{self, Unreadable};
 use super::snapshot::SnapshotData;
 use super::snapshot_transfer;
 use super::types::{Member, TypeConfig, Vote};
-use super::wire_types::Wire;
+use super::wire_types::{Appended, Wire};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::peer::{Link, LinkError, Peers, StreamSender};
 use crate::runtime::{lock, ticks};
@@ -48,6 +48,7 @@ use search::Search;
 const LOOK: Duration = Duration::from_secs(1);
 /// Pause between two attempts to reach a member that did not answer.
 const BACKOFF: Duration = Duration::from_millis(20);
+const ANSWER: &str = "answer to an append";
 
 /// Makes a [`Client`] for each member. They send nothing unless this node votes.
 #[derive(Clone)]
@@ -174,15 +175,10 @@ impl Client {
     async fn heartbeat(
         mut self,
         append: AppendEntriesRequest<TypeConfig>,
-    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let option = RPCOption::new(self.network.heartbeat);
-        let (term, last) = (append.vote.leader_id().term, append.prev_log_id);
-        let answer = match self.append_entries(append, option).await? {
-            AppendEntriesResponse::Conflict if last.is_none() => {
-                return Err(unreachable(LinkError::Failed));
-            }
-            answer => answer.into_stream_result(last, last),
-        };
+        let term = append.vote.leader_id().term;
+        let answer = self.append_entries(append, option).await?;
         self.judge(term, answer)
     }
 
@@ -190,8 +186,8 @@ impl Client {
     fn judge(
         &self,
         term: u64,
-        answer: StreamAppendResult<TypeConfig>,
-    ) -> Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        answer: AppendResult<TypeConfig>,
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let (matched, target) = (&self.network.matched, self.target);
         match &answer {
             Ok(Some(done)) => {
@@ -201,16 +197,23 @@ impl Client {
                     done.index,
                     self.network.log.has_synced(done.index),
                 );
-                if matched.votes(target) {
+                if matched.votes(target) && self.term() == term {
                     self.network.log.copied_upto(done.index);
                 }
             }
-            Err(StreamAppendError::Conflict(lacks)) if matched.has(target, term, lacks.index) => {
+            Err(AppendError::Conflict { log_id, .. })
+                if matched.has(target, term, log_id.index) =>
+            {
                 return Err(unreachable(LinkError::Failed));
             }
             _ => {}
         }
         Ok(answer)
+    }
+
+    /// This node's present term. openraft still awaits answers after it has ceased to lead.
+    fn term(&self) -> u64 {
+        self.network.log.vote().map_or(0, |it| it.leader_id().term)
     }
 
     fn link(&self) -> Result<Link, RPCError<TypeConfig>> {
@@ -242,14 +245,16 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let pieces = rpc::encode_append(&request);
         let answer = self
             .link()?
             .request(rpc::APPEND, pieces, option.hard_ttl())
             .await
             .map_err(unreachable)?;
-        rpc::decode_raft("answer to an append", &answer).map_err(unreadable)
+        let answer: Appended = rpc::decode(ANSWER, &answer).map_err(unreadable)?;
+        let result = answer.result(request.prev_log_id, request.last_log_id());
+        result.ok_or_else(|| unreadable(Unreadable(ANSWER)))
     }
 
     fn stream_append<'s, S>(
@@ -259,7 +264,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
@@ -299,7 +304,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let pump = self.clone().pump(input, sender, Arc::clone(&sent));
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
             let (matched, target) = (&self.network.matched, self.target);
-            let lagging = &self.network.lagging;
+            let (lagging, term) = (&self.network.lagging, self.term());
             let mut look = ticks::every(LOOK);
             // The first tick comes at once, before the member could confirm anything.
             look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));
@@ -310,7 +315,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
                     let answer = loop {
                         tokio::select! {
                             biased;
-                            _ = look.tick() => if lagging.is_too_long(matched.last(target)) {
+                            _ = look.tick() => if this.term() != term {
+                                // A member whose disk hangs would keep one stream of each term.
+                                return None;
+                            } else if lagging.is_too_long(matched.last(target)) {
                                 info!(member = %NodeId(target), "the member is too far behind; sending a snapshot");
                                 return Some((Err(unreachable(LinkError::Full)), None));
                             },
@@ -324,7 +332,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
                     };
                     lock(&sent.unanswered).pop_front();
                     let term = sent.term.load(Ordering::Acquire);
-                    let answer = rpc::decode_raft("answer to an append", &answer)
+                    let answer = rpc::decode_raft(ANSWER, &answer)
                         .map_err(unreadable)
                         .and_then(|answer| this.judge(term, answer));
                     let goes_on = matches!(answer, Ok(Ok(_)));

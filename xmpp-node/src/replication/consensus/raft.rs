@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
+use openraft::metrics::RaftServerMetrics;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use xmpp_node_api::status::NodeRole;
 
-use super::types::Member;
+use super::types::{Member, TypeConfig};
 use super::{Consensus, Leadership, Timing};
 
 /// The last entries of a snapshot, which the log keeps for members that are a little behind. So many are purged at once.
@@ -23,14 +24,14 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
     let mut moved = consensus.member_reports.moved();
     let mut resigned = consensus.resigned.subscribe();
     loop {
+        let seen = without_contact(&metrics.borrow_watched());
         let (mut now, members) = {
-            let metrics = metrics.borrow_watched();
             let now = Leadership {
-                leader: metrics.current_leader,
-                term: metrics.vote.leader_id().term,
-                role: role(metrics.state),
+                leader: seen.current_leader,
+                term: seen.vote.leader_id().term,
+                role: role(seen.state),
             };
-            let members = metrics.membership_config.nodes();
+            let members = seen.membership_config.nodes();
             let others = members.filter(|(id, _)| **id != consensus.local.id);
             let reached = |(id, member): (&u64, &Member)| {
                 (*id, (member.name.clone(), consensus.address(*id, member)))
@@ -51,8 +52,15 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             }
             before != now
         });
+
+        let changed = async {
+            while without_contact(&metrics.borrow_watched()) == seen {
+                metrics.changed().await.ok()?;
+            }
+            Some(())
+        };
         tokio::select! {
-            changed = metrics.changed() => if changed.is_err() {
+            changed = changed => if changed.is_none() {
                 return;
             },
             // The senders live as long as this does.
@@ -60,6 +68,13 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             _ = resigned.changed() => {}
         }
     }
+}
+
+/// The last contact changes with each append. Reacting to it would sync each deferred entry.
+fn without_contact(metrics: &RaftServerMetrics<TypeConfig>) -> RaftServerMetrics<TypeConfig> {
+    let mut metrics = metrics.clone();
+    metrics.last_leader_contact = None;
+    metrics
 }
 
 /// openraft's name for a node that shuts down is of no use to others.
@@ -86,8 +101,7 @@ pub(super) fn config(timing: &Timing) -> anyhow::Result<Config> {
         election_timeout_max: millis(timing.ceiling()),
         // A member that has just answered an append needs no heartbeat.
         heartbeat_min_interval: Some(millis(timing.heartbeat / 2)),
-        // The state is in memory, and the index of the last committed entry may be missing on disk. A leader that went
-        // on leading after a restart could do so with an old state.
+        // A former leader would stand for election at its start, before the membership check.
         enable_leader_restore: Some(false),
         // `compaction` takes snapshots by bytes of log.
         snapshot_policy: SnapshotPolicy::Never,

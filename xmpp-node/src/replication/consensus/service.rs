@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::BoxFuture;
-use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tracing::warn;
@@ -17,6 +17,7 @@ use xmpp_node_api::status::NodeId;
 
 use super::membership_check::Participation;
 use super::types::TypeConfig;
+use super::wire_types::Appended;
 use super::{Consensus, rpc};
 use crate::replication::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
@@ -159,13 +160,10 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
                 .await
                 .ok()?
                 .ok()?;
-            if matches!(
-                response,
-                AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)
-            ) {
+            if response.is_ok() {
                 consensus.contact.heard();
             }
-            Some(rpc::encode_raft(&response))
+            Some(rpc::encode(&Appended::new(&response)))
         }
         rpc::TRANSFER => {
             let request: TransferLeaderRequest<TypeConfig> =

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::impls::leader_id_std::LeaderId;
 use openraft::raft::{
-    AppendEntriesResponse, SnapshotResponse, StreamAppendError, TransferLeaderError,
-    TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendError, AppendResult, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
+    VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::StoredMembershipOf;
 use openraft::vote::leader_id_std::CommittedLeaderId;
@@ -117,6 +117,9 @@ impl Wire for Membership {
 
     /// Each set has a voter, and each voter is a member: openraft takes that for granted.
     fn of((voters, members): Self::WireType) -> Option<Self> {
+        if voters.iter().any(BTreeSet::is_empty) {
+            return None;
+        }
         Self::new(voters, members).ok()
     }
 }
@@ -160,14 +163,18 @@ impl Wire for VoteRequest<TypeConfig> {
 
     fn form(&self) -> Self::WireType {
         let last = self.last_log_id.form();
-        (self.vote.form(), last, self.leadership_transfer)
+        let is_transfer = self.leadership_transfer_from.is_some();
+        (self.vote.form(), last, is_transfer)
     }
 
-    fn of((vote, last, leadership_transfer): Self::WireType) -> Option<Self> {
+    /// The leader's vote is not sent. The candidate's stands in for it, until [`super::election`]
+    /// replaces that.
+    fn of((vote, last, is_transfer): Self::WireType) -> Option<Self> {
+        let vote = Vote::of(vote)?;
         Some(Self {
-            vote: Wire::of(vote)?,
+            vote,
             last_log_id: Wire::of(last)?,
-            leadership_transfer,
+            leadership_transfer_from: is_transfer.then_some(vote),
         })
     }
 }
@@ -247,26 +254,34 @@ pub(super) enum Appended {
     HigherVote(WireType<Vote>),
 }
 
-impl Wire for AppendEntriesResponse<TypeConfig> {
-    type WireType = Appended;
-
-    fn form(&self) -> Self::WireType {
-        match self {
-            Self::Success => Appended::All,
-            Self::PartialSuccess(last) => Appended::Until(last.form()),
-            Self::Conflict => Appended::Conflict,
-            Self::HigherVote(vote) => Appended::HigherVote(vote.form()),
+impl Appended {
+    /// Converts the result of this node, which appends all entries or none.
+    pub(super) fn new(result: &AppendResult<TypeConfig>) -> Self {
+        match result {
+            Ok(_) => Self::All,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote.form()),
         }
     }
 
-    fn of(form: Self::WireType) -> Option<Self> {
-        Some(match form {
-            Appended::All => Self::Success,
-            Appended::Until(last) => Self::PartialSuccess(Wire::of(last)?),
-            Appended::Conflict => Self::Conflict,
-            Appended::HigherVote(vote) => Self::HigherVote(Wire::of(vote)?),
+    /// The result of appending the entries after `previous` up to `last`; `None` if it is invalid.
+    pub(super) fn result(
+        self,
+        previous: Option<LogId>,
+        last: Option<LogId>,
+    ) -> Option<AppendResult<TypeConfig>> {
+        Some(match self {
+            Self::All => Ok(last),
+            Self::Until(last) => Ok(Wire::of(last)?),
+            Self::Conflict => Err(conflict(previous?)),
+            Self::HigherVote(vote) => Err(AppendError::HigherVote(Wire::of(vote)?)),
         })
     }
+}
+
+/// The wire has no room for a hint.
+fn conflict(log_id: LogId) -> AppendError<TypeConfig> {
+    AppendError::Conflict { log_id, hint: None }
 }
 
 /// Why a stream of appends ends.
@@ -276,19 +291,19 @@ pub(super) enum AppendsEnd {
     HigherVote(WireType<Vote>),
 }
 
-impl Wire for StreamAppendError<TypeConfig> {
+impl Wire for AppendError<TypeConfig> {
     type WireType = AppendsEnd;
 
     fn form(&self) -> Self::WireType {
         match self {
-            Self::Conflict(lacks) => AppendsEnd::Conflict(lacks.form()),
+            Self::Conflict { log_id, .. } => AppendsEnd::Conflict(log_id.form()),
             Self::HigherVote(vote) => AppendsEnd::HigherVote(vote.form()),
         }
     }
 
     fn of(form: Self::WireType) -> Option<Self> {
         Some(match form {
-            AppendsEnd::Conflict(lacks) => Self::Conflict(Wire::of(lacks)?),
+            AppendsEnd::Conflict(lacks) => conflict(Wire::of(lacks)?),
             AppendsEnd::HigherVote(vote) => Self::HigherVote(Wire::of(vote)?),
         })
     }

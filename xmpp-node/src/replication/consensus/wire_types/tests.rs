@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use openraft::testing::log_id;
 
 use super::*;
+use crate::replication::consensus::rpc;
 
 fn id(index: u64) -> LogId {
     log_id::<TypeConfig>(3, 2, index)
@@ -48,7 +49,7 @@ fn raft_values_are_written_as_every_release_writes_them() {
 
     let mut ask = VoteRequest::<TypeConfig>::new(vote, Some(id(7)));
     written(ask.clone(), &[3, 1, 2, 1, 1, 3, 7, 0]);
-    ask.leadership_transfer = true;
+    ask.leadership_transfer_from = Some(vote);
     written(ask, &[3, 1, 2, 1, 1, 3, 7, 1]);
     let answer = VoteResponse::<TypeConfig>::new(vote, None, true);
     written(answer, &[3, 1, 2, 1, 1, 0]);
@@ -62,7 +63,7 @@ fn raft_values_are_written_as_every_release_writes_them() {
 #[test]
 fn refusals_are_written_as_every_release_writes_them() {
     type Transferred = Result<(), TransferLeaderError<TypeConfig>>;
-    type Streamed = Result<Option<LogId>, StreamAppendError<TypeConfig>>;
+    type Streamed = Result<Option<LogId>, AppendError<TypeConfig>>;
     let (vote, other) = (Vote::new_committed(3, 2), Vote::new(4, 1));
     written(Transferred::Ok(()), &[0]);
     let changed = TransferLeaderError::VoteChanged {
@@ -76,19 +77,34 @@ fn refusals_are_written_as_every_release_writes_them() {
     };
     written(Transferred::Err(behind), &[1, 1, 1, 3, 7, 0]);
     written(Streamed::Ok(Some(id(7))), &[0, 1, 3, 7]);
+    written(Streamed::Err(conflict(id(7))), &[1, 0, 3, 7]);
     written(
-        Streamed::Err(StreamAppendError::Conflict(id(7))),
-        &[1, 0, 3, 7],
-    );
-    written(
-        Streamed::Err(StreamAppendError::HigherVote(other)),
+        Streamed::Err(AppendError::HigherVote(other)),
         &[1, 1, 4, 1, 1, 0],
     );
-    type Append = AppendEntriesResponse<TypeConfig>;
-    written(Append::Success, &[0]);
-    written(Append::PartialSuccess(Some(id(7))), &[1, 1, 3, 7]);
-    written(Append::Conflict, &[2]);
-    written(Append::HigherVote(other), &[3, 4, 1, 1, 0]);
+    rpc::frozen(&Appended::new(&Ok(Some(id(7)))), &[0]);
+    rpc::frozen(&Appended::Until(Some(id(7).form())), &[1, 1, 3, 7]);
+    rpc::frozen(&Appended::new(&Err(conflict(id(7)))), &[2]);
+    let higher = Err(AppendError::HigherVote(other));
+    rpc::frozen(&Appended::new(&higher), &[3, 4, 1, 1, 0]);
+}
+
+#[test]
+fn the_answer_to_one_append_takes_its_entries_from_the_request() {
+    let (previous, last) = (Some(id(5)), Some(id(7)));
+    let higher = AppendError::HigherVote(Vote::new(4, 1));
+    for result in [Ok(last), Err(conflict(id(5))), Err(higher)] {
+        assert_eq!(Appended::new(&result).result(previous, last), Some(result));
+    }
+    assert_eq!(Appended::Conflict.result(None, last), None);
+}
+
+#[test]
+fn an_empty_set_of_voters_is_refused() {
+    assert_eq!(
+        Membership::of((vec![BTreeSet::new()], BTreeMap::new())),
+        None
+    );
 }
 
 #[test]
