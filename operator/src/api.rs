@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::metrics::Metrics;
-use crate::names::MANAGER;
+use crate::model::names::MANAGER;
 
 mod drift;
 mod error;

@@ -19,11 +19,11 @@ pub mod restoring;
 use k8s_openapi::api::core::v1::Pod;
 
 use crate::api::{Access, ApiError, Object};
-use crate::cluster::Cluster;
 use crate::crd::Named;
 use crate::keyring::Secrets;
+use crate::model::cluster::Cluster;
 
-pub use self::history::{Told, conclude, unstarted};
+pub use self::history::{conclude, unstarted};
 
 /// The objects that make and restore backups.
 #[derive(Clone, Debug, Default)]

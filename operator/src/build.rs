@@ -17,10 +17,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
 use crate::crd::ClientsSpec;
 use crate::keyring::Cas;
-use crate::release::Release;
+use crate::model::cluster::Cluster;
+use crate::model::release::Release;
 
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
 pub use self::integrations::{Integration, integrations};

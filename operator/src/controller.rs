@@ -25,11 +25,11 @@ use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
-use crate::cluster::{Cluster, Settings};
 use crate::crd::{XmppCluster, XmppClusterStatus};
-use crate::jitsi_chart;
+use crate::keyring::jitsi_chart;
 use crate::members::Members;
-use crate::names::MANAGER;
+use crate::model::cluster::{Cluster, Settings};
+use crate::model::names::MANAGER;
 use crate::reconcile::{ReconcileError, Reconciler, Requeue, fingerprint};
 
 /// Time between reconciliations of a cluster at rest. Every change causes a reconciliation at once.

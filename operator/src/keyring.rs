@@ -32,8 +32,8 @@ use xmpp_node_client::issue::{Authority, Facts, Pair};
 use xmpp_node_client::secret::new_secret;
 use xmpp_node_client::tls::Caller;
 
-use crate::cluster::Cluster;
-use crate::names::{BRIDGE, MOST_MEMBERS};
+use crate::model::cluster::Cluster;
+use crate::model::names::{BRIDGE, MOST_MEMBERS};
 
 /// Content of a Secret.
 pub type Data = BTreeMap<String, Vec<u8>>;
@@ -367,6 +367,7 @@ mod backups;
 mod browsers;
 mod cas;
 mod given;
+pub mod jitsi_chart;
 mod secrets;
 #[cfg(test)]
 mod tests;

@@ -11,12 +11,12 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
 use xmpp_operator::api::Access;
-use xmpp_operator::cluster::Settings;
 use xmpp_operator::controller;
-use xmpp_operator::dns::Dns;
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
+use xmpp_operator::model::cluster::Settings;
 use xmpp_operator::reconcile::{Reconciler, Turns};
+use xmpp_operator::report::dns::Dns;
 use xmpp_web::log::with_present_paths;
 
 /// Former and present paths of the modules that log, so that users' filters keep working.

@@ -2,6 +2,9 @@
 //!
 //! Connections use mutual TLS, and each member proves its name by its certificate.
 
+pub mod pod_diagnosis;
+pub mod view;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ use xmpp_node_api::status::{NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint, Obstacle};
 use xmpp_node_client::tls::Caller;
 
-use crate::names::ADMIN_PORT;
+use crate::model::names::ADMIN_PORT;
 
 /// Each member's status, or why it did not answer, by the name of its pod.
 pub type Answers = BTreeMap<String, Result<NodeStatus, String>>;

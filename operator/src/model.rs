@@ -1,10 +1,15 @@
 //! The values that the steps of a reconciliation hand to each other. This module imports none of the steps.
 
+pub mod cluster;
+mod condition;
+pub mod names;
+pub mod release;
 mod step;
 
 use xmpp_node_api::admin::Survivors;
 use xmpp_node_client::text::loss;
 
+pub use self::condition::Verdict;
 pub use self::step::{Plan, Step, Waiting};
 
 /// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.

@@ -13,12 +13,12 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
 use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate};
-use crate::cluster::Cluster;
-use crate::dns::ExternalAddress;
-use crate::jitsi_chart::{Chart, Contents, Sources};
+use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
 use crate::model::Record;
-use crate::names::CONTAINER;
+use crate::model::cluster::Cluster;
+use crate::model::names::CONTAINER;
+use crate::report::dns::ExternalAddress;
 
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
 const RECENT: Duration = Duration::from_secs(900);

@@ -36,9 +36,9 @@
 //! **Members leave together**, in one joint change of the voters. If they left one by one, a cluster on its way from three members
 //! to one would pass through a group of two, in which no member may fail.
 
+use crate::members::view::{Pod, View};
+use crate::model::names::Names;
 use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
-use crate::names::Names;
-use crate::view::{Pod, View};
 
 /// *Pure.* Decides the next step, and how many pods there should be meanwhile.
 #[must_use]
@@ -277,6 +277,7 @@ fn trouble(pod: &Pod) -> String {
     }
 }
 
+pub mod disruption;
 mod divergence;
 mod group;
 #[cfg(test)]
@@ -284,5 +285,7 @@ mod simulation;
 mod stores;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod update;
+pub mod volumes;
 
 pub use self::divergence::state_differs;

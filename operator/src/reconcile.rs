@@ -7,7 +7,7 @@
 //! | 1 | observe | [`crate::observe`] | *reads* the cluster's objects and Secrets | [`Cluster`] | [`Observed`] |
 //! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the reconciliation then ends | `Observed` | |
 //! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
-//! | 4 | judge | [`crate::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
+//! | 4 | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
 //! | | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | `View` | |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
@@ -16,7 +16,7 @@
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
 //! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `federation`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
-//! | 12 | look up | [`crate::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
+//! | 12 | look up | [`crate::report::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
@@ -34,18 +34,19 @@ use jiff::Timestamp;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::api::Access;
-use crate::backup::{self, BackupJobs, Told, recovery, restoring};
-use crate::cluster::Cluster;
+use crate::backup::{self, BackupJobs, recovery, restoring};
 use crate::crd::XmppCluster;
-use crate::dns::Dns;
 use crate::keyring::Keyring;
 use crate::members::Members;
+use crate::members::view::{View, judge};
 use crate::metrics::Metrics;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
 use crate::model::{Plan, Record, Step};
 use crate::observe::{Observed, observe};
 use crate::plan::plan;
-use crate::update::Update;
-use crate::view::{View, judge};
+use crate::plan::update::Update;
+use crate::report::dns::Dns;
 
 mod apply;
 mod backups;
@@ -150,7 +151,7 @@ struct Done {
     web: WebResult,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
-    proxy: Option<Told>,
+    proxy: Option<Verdict>,
     /// What the API server refused of the objects for backups.
     backups: Option<Refusal>,
     /// The plan's step was taken.
@@ -171,7 +172,7 @@ pub struct Outcome {
     /// The [`fingerprint()`] of the members' answers.
     pub fingerprint: u64,
     /// The objects of Jitsi's chart that were looked for. The spec does not name them, but the controller must watch them.
-    pub followed: BTreeSet<crate::jitsi_chart::Name>,
+    pub followed: BTreeSet<crate::keyring::jitsi_chart::Name>,
 }
 
 /// When the next reconciliation is due, if nothing happens before.

@@ -7,19 +7,19 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use xmpp_node_api::status::{self as node, BridgeState, NodeRole};
 
-use crate::backup::Told;
 use crate::build::zone_lines;
-use crate::cluster::Cluster;
 use crate::crd::status::{
     BackupStatus, BridgeStatus, DnsStatus, FederationStatus, JitsiStatus, MemberStatus, PlanStatus,
     XmppClusterStatus,
 };
-use crate::dns::{DnsFinding, ExternalAddress};
 use crate::keyring;
+use crate::members::view::{Group, Pod, View};
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
 use crate::model::{Conflict, Plan};
-use crate::refusals::Refused;
-use crate::update::{Update, Waits};
-use crate::view::{Group, Pod, View};
+use crate::plan::update::{Update, Waits};
+use crate::report::dns::{DnsFinding, ExternalAddress};
+use crate::report::refusals::Refused;
 
 /// The conditions that `Ready` needs, if the spec asks for what they are about.
 pub(crate) const SERVED: [&str; 7] = [
@@ -104,7 +104,7 @@ impl Findings<'_> {
 
     /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the spec says.
     #[must_use]
-    pub fn unserved(&self) -> Option<&Told> {
+    pub fn unserved(&self) -> Option<&Verdict> {
         self.backup_findings.told.iter().find(|told| {
             SERVED.contains(&told.kind)
                 && told.holds == Some(false)
@@ -127,7 +127,7 @@ pub struct BackupFindings {
     /// The last backup, if the spec asks for any.
     pub last: Option<BackupStatus>,
     /// Conditions about what the spec asks for.
-    pub told: Vec<Told>,
+    pub told: Vec<Verdict>,
 }
 
 /// The state of the users in the Secrets that the fields `usersFrom` name.
@@ -348,7 +348,9 @@ fn attached_of(bridge: &node::BridgeStatus) -> usize {
 }
 
 mod conditions;
+pub mod dns;
 mod events;
+pub mod refusals;
 #[cfg(test)]
 mod tests;
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::error::failed;
 use super::{Access, ApiError, exactly};
-use crate::names::{DRAINING_SINCE, SERVING};
+use crate::model::names::{DRAINING_SINCE, SERVING};
 
 impl Access {
     /// Reads the pods that have these labels, from the API server's quorum and not from a cache.

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use super::objects::BACKUP;
 use super::{BackupJobs, missing};
 use crate::api::Object;
-use crate::cluster::Cluster;
 use crate::crd::status::BackupStatus;
 use crate::keyring::Secrets;
-use crate::pod_diagnosis;
+use crate::members::pod_diagnosis;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
 
 /// Longest output of a command that is passed on, in characters.
 const LONGEST: usize = 800;
@@ -20,19 +21,6 @@ const LONGEST: usize = 800;
 const START_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
 /// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.
 const NOT_STARTED: &str = "xmppcluster.dev/not-started";
-
-/// A condition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
-    /// Its type.
-    pub kind: &'static str,
-    /// Whether it is true; `None` if that is unknown.
-    pub holds: Option<bool>,
-    /// Its reason in one word.
-    pub reason: String,
-    /// Its message.
-    pub message: String,
-}
 
 /// How a Job ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +39,7 @@ pub fn conclude(
     secrets: &Secrets,
     refused: Option<&(&'static str, String)>,
     now: Timestamp,
-) -> Option<(BackupStatus, Told)> {
+) -> Option<(BackupStatus, Verdict)> {
     let backup = cluster.spec.backup.as_ref()?;
     let jobs = found.jobs.iter().filter(|job| is(job, BACKUP));
     let mut ended: Vec<(&Object, End)> = jobs.filter_map(|job| Some((job, end(job)?))).collect();
@@ -69,7 +57,7 @@ pub fn conclude(
         }),
         last_success_time: success.map(str::to_owned),
     };
-    let told = |holds, reason: &str, message| Told {
+    let told = |holds, reason: &str, message| Verdict {
         kind: "BackupsReady",
         holds,
         reason: reason.to_owned(),

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::api::hash;
 use crate::build::{container_security, pod_security};
-use crate::cluster::Cluster;
 use crate::crd::{BackupSpec, Named, PostgresqlSpec, PullPolicy, RestoreSpec, S3Spec};
-use crate::names::{ADMIN_PORT, NOT_PRUNED};
+use crate::model::cluster::Cluster;
+use crate::model::names::{ADMIN_PORT, NOT_PRUNED};
 
 /// Component in the labels of Jobs that make backups.
 pub const BACKUP: &str = "backup";

@@ -13,11 +13,11 @@ use futures::future::join_all;
 use xmpp_node_api::admin::{Survivors, call};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
 
-use crate::cluster::Cluster;
 use crate::members::Members;
+use crate::members::view::View;
+use crate::model::cluster::Cluster;
+use crate::model::names::RECOVER;
 use crate::model::{Record, SurvivingMembers};
-use crate::names::RECOVER;
-use crate::view::View;
 
 /// *Reads.* Asks the members that are left what they have, if too many are lost for a majority.
 pub async fn ask(cluster: &Cluster, members: &Members, view: &View) -> Option<SurvivingMembers> {

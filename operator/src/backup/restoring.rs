@@ -8,10 +8,11 @@ use jiff::Timestamp;
 
 use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
-use super::{BackupJobs, Told, missing};
-use crate::cluster::Cluster;
+use super::{BackupJobs, missing};
 use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
 use crate::model::{Record, Restoring};
 
 /// Key of the cluster's record: `true` if the cluster was initialized from a backup.
@@ -112,7 +113,7 @@ pub fn told(
     restored: bool,
     report: Option<&str>,
     why: &str,
-) -> Option<Told> {
+) -> Option<Verdict> {
     cluster.spec.restore_from.as_ref()?;
     let (holds, reason, message) = match (record, restored) {
         (Record::Started(_), true) => (
@@ -133,7 +134,7 @@ pub fn told(
         ),
         (Record::New(_) | Record::Lost, _) => (None, "Waiting", why.to_owned()),
     };
-    Some(Told {
+    Some(Verdict {
         kind: "Restored",
         holds,
         reason: reason.to_owned(),

@@ -13,11 +13,11 @@ use super::recovery::{lost, surviving};
 use super::*;
 use crate::build::tests::cluster;
 use crate::crd::XmppCluster;
+use crate::members::view::{Pod as Member, View};
+use crate::model::names::RECOVER;
 use crate::model::{Record, Restoring, Step, Waiting};
-use crate::names::RECOVER;
 use crate::plan::plan;
 use crate::plan::tests::{names, node, pod};
-use crate::view::{Pod as Member, View};
 
 fn now() -> Timestamp {
     "2026-12-21T12:00:00Z".parse().expect("a time")

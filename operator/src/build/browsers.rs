@@ -5,10 +5,10 @@ use toml::{Table, Value};
 use xmpp_node_api::config::{Clients, Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
-use crate::cluster::Cluster;
 use crate::crd::{RelayKind, RelaySpec, TokenSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
-use crate::release::Release;
+use crate::model::cluster::Cluster;
+use crate::model::release::Release;
 
 /// Where the pods of a proxy can be. The operator may not read the pod network, and their addresses change (RFC 1918, 6598, 4193).
 const PRIVATE_NETWORKS: [&str; 5] = [

@@ -16,10 +16,12 @@ use xmpp_node_api::config::{
 use super::pods::{CERTIFICATE_DIR, CONFIG_DIR, DATA_DIR, NODE_CERTIFICATE_DIR};
 use super::{browsers, overrides};
 use crate::api::hash;
-use crate::cluster::Cluster;
 use crate::keyring::Cas;
-use crate::names::{ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT, WEB_PORT};
-use crate::release::Release;
+use crate::model::cluster::Cluster;
+use crate::model::names::{
+    ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT, WEB_PORT,
+};
+use crate::model::release::Release;
 
 /// Key of the CAs of bridges' certificates.
 pub const BRIDGES_CA: &str = "bridges-ca.crt";

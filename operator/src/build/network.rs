@@ -11,10 +11,10 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
 use crate::crd::RemoteAddressSpec;
-use crate::federation::network;
-use crate::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
+use crate::model::cluster::Cluster;
+use crate::model::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
+use crate::settings::federation::network;
 
 /// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere: OpenShift's listen on 5353, Gardener's on 8053.
 const DNS_PORTS: [u16; 3] = [53, 5353, 8053];

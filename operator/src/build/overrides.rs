@@ -4,7 +4,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use toml::{Table, Value};
 use xmpp_node_api::config::File;
 
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// Sections and keys that other objects of the cluster must agree with, each with what to do in its place.
 const OWNED: [(&str, &str); 21] = [

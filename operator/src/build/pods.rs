@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::Inputs;
 use super::template::merge_pod;
 use crate::api::quantity;
-use crate::cluster::Cluster;
 use crate::crd::PullPolicy;
-use crate::names::{
+use crate::model::cluster::Cluster;
+use crate::model::names::{
     ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVES_WEB,
     SERVING,
 };
@@ -42,7 +42,7 @@ pub struct ClaimTemplate {
     pub class: Option<String>,
 }
 
-/// The two PodDisruptionBudgets of [`crate::disruption`]. No pod matches both: Kubernetes answers its eviction with an error that
+/// The two PodDisruptionBudgets of [`crate::plan::disruption`]. No pod matches both: Kubernetes answers its eviction with an error that
 /// `kubectl drain` does not retry.
 ///
 /// `minAvailable` is a number, so that a member counts as missing while its pod is in the other budget or does not exist. With
@@ -104,7 +104,7 @@ pub(super) fn stateful_set(
 }
 
 fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
-    let asked = || crate::volumes::template(&cluster.spec, &[]);
+    let asked = || crate::plan::volumes::template(&cluster.spec, &[]);
     let ClaimTemplate { size, class } = inputs.claims.clone().unwrap_or_else(asked);
     let mut claim = json!({
         "apiVersion": "v1",

@@ -14,9 +14,9 @@ use super::network::{dns_ports, port};
 use super::pods::{container_security, pod_security, pull_policy};
 use super::{Integration, template};
 use crate::api::hash;
-use crate::cluster::Cluster;
 use crate::crd::JitsiProxy;
-use crate::names::{CLIENT_PORTS, JITSI_HTTP_PORT, METRICS_PORT, MOST_MEMBERS};
+use crate::model::cluster::Cluster;
+use crate::model::names::{CLIENT_PORTS, JITSI_HTTP_PORT, METRICS_PORT, MOST_MEMBERS};
 
 /// The image if the spec names none.
 const IMAGE: &str = "docker.io/library/haproxy:3.2-alpine";

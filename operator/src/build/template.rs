@@ -8,9 +8,9 @@ use k8s_openapi::api::core::v1::PodSpec;
 use serde_json::{Value, json};
 
 use super::pods::{DATA_DIR, GRACE_SECONDS};
-use crate::cluster::Cluster;
 use crate::crd::{PodTemplate, TemplateMetadata};
-use crate::names::CONTAINER;
+use crate::model::cluster::Cluster;
+use crate::model::names::CONTAINER;
 
 /// Lists that are merged, each with the key that tells its items apart.
 const MERGED: [(&str, &str); 8] = [

@@ -7,11 +7,11 @@ mod jitsi;
 use std::path::PathBuf;
 
 use super::*;
-use crate::cluster::Settings;
 use crate::crd::ClientsSpec;
 use crate::crd::XmppCluster;
-use crate::dns::tests::outside;
 use crate::keyring::{Ca, Cas};
+use crate::model::cluster::Settings;
+use crate::report::dns::tests::outside;
 
 /// The cluster of an example: `small` is the minimal one, `full` has every field.
 pub(crate) fn cluster(which: &str) -> Cluster {

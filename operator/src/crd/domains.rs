@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DirectorySpec, SecretRef, UsersFrom, XmppClusterSpec};
-use crate::release::Release;
+use crate::model::release::Release;
 
 /// A DNS name in lower case.
 pub(super) const DOMAIN: &str =

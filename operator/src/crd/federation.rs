@@ -145,7 +145,7 @@ impl RemoteAddressSpec {
     #[must_use]
     pub fn port(&self) -> u16 {
         let given = self.port.and_then(|it| u16::try_from(it).ok());
-        given.unwrap_or_else(|| crate::names::SERVER_PORTS[usize::from(self.direct_tls)].1)
+        given.unwrap_or_else(|| crate::model::names::SERVER_PORTS[usize::from(self.direct_tls)].1)
     }
 }
 

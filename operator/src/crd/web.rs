@@ -57,7 +57,7 @@ impl XmppClusterSpec {
             .and_then(|it| it.get("web")?["listen"].as_str())
         {
             Some(listen) => listen.rsplit(':').next()?.parse().ok(),
-            None => self.web.as_ref().map(|_| crate::names::WEB_PORT),
+            None => self.web.as_ref().map(|_| crate::model::names::WEB_PORT),
         }
     }
 }

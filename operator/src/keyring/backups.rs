@@ -5,7 +5,7 @@ use serde_json::Value;
 use xmpp_node_client::identity::{PeerIdentity, Role};
 
 use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, is_good, pair_data, secret, text};
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 impl Keyring {
     /// The Secret of the certificate for backups, if the present one is not good.

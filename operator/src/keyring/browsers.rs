@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::{Data, Secrets, secret};
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// Longest content of one of these files.
 const LONGEST: usize = 65_536;

@@ -13,8 +13,8 @@ use rustls::RootCertStore;
 use xmpp_files::pem;
 
 use super::{Secrets, pem_text};
-use crate::cluster::Cluster;
 use crate::crd::CaRef;
+use crate::model::cluster::Cluster;
 
 /// Longest bundle of CAs, in bytes: about forty certificates.
 const LONGEST: usize = 65_536;

@@ -17,7 +17,7 @@ use xmpp_node_client::issue::Facts;
 use xmpp_node_client::tls::{misplaced, misplaced_text};
 
 use super::{Data, Secrets, pem_text};
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// Reason of a certificate that cert-manager has not issued yet.
 pub const NOT_ISSUED: &str = "NotIssued";

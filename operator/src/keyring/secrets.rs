@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Data;
-use crate::jitsi_chart::Chart;
+use crate::keyring::jitsi_chart::Chart;
 
 /// The Secrets and ConfigMaps that a reconciliation has read.
 #[derive(Clone, Default)]

@@ -19,9 +19,9 @@ use xmpp_files::text::TextFault;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
-use crate::cluster::Cluster;
 use crate::crd::UserSource;
-use crate::users::{Entry, Record};
+use crate::model::cluster::Cluster;
+use crate::settings::users::{Entry, Record};
 
 /// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member some milliseconds.
 const MOST_USERS: usize = 1000;

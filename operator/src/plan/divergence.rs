@@ -2,8 +2,8 @@
 //! and its volume until an administrator confirms that they are saved.
 
 use super::{Next, Step, Waiting, wait};
-use crate::names::{Names, REPLACE};
-use crate::view::View;
+use crate::members::view::View;
+use crate::model::names::{Names, REPLACE};
 
 /// Turns a step that would cost such a member its volume into a wait.
 pub(super) fn guard(names: &Names, view: &View, next: Next) -> Next {

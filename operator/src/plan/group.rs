@@ -1,8 +1,8 @@
 //! Steps of a cluster that has a leader: members join, leave, are replaced or restarted.
 
 use super::{Next, Step, Waiting, trouble, wait};
-use crate::names::Names;
-use crate::view::{Group, Member, Pod, View};
+use crate::members::view::{Group, Member, Pod, View};
+use crate::model::names::Names;
 
 /// Removes a member that is unreachable, and whose name no pod of the StatefulSet can have.
 pub(super) fn remove_ghost(names: &Names, view: &View, group: &Group) -> Option<Next> {

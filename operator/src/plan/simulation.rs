@@ -10,7 +10,7 @@ use xmpp_node_api::status::NodeId;
 
 use super::tests::{names, node, pod};
 use super::*;
-use crate::view::Volume;
+use crate::members::view::Volume;
 
 /// A pod of the model. Its volume outlives it.
 #[derive(Clone, Debug, Default)]

@@ -3,7 +3,7 @@
 //! the volumes of those that are no longer members.
 
 use super::{Next, Step, Waiting, wait};
-use crate::view::{Group, Pod, View};
+use crate::members::view::{Group, Pod, View};
 
 /// Turns a step that would cost the cluster a store which it still needs into a wait.
 pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {

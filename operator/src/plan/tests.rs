@@ -7,8 +7,8 @@ use xmpp_node_api::testing::sample;
 use xmpp_node_api::time::Timestamp;
 
 use super::*;
+use crate::members::view::Volume;
 use crate::model::Diagnosis;
-use crate::view::Volume;
 
 mod mishaps;
 pub(crate) mod stores;

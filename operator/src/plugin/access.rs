@@ -18,8 +18,8 @@ use super::Target;
 use super::failure::Failure;
 use super::picture::unknown_settings;
 use crate::api::{KINDS, Object, Right};
-use crate::cluster::Cluster;
 use crate::crd::XmppCluster;
+use crate::model::cluster::Cluster;
 use crate::observe::{is_ready, is_running};
 
 /// The permissions that the plugin needs, as the chart's ClusterRole grants them. `bridge secret --reveal` also needs the permission

@@ -12,8 +12,8 @@ use super::kubectl::{Input, run};
 use super::picture::unknown_settings;
 use super::remote::{Passed, Remote, open, unusable, words};
 use super::{Answer, finish};
-use crate::cluster::Cluster;
-use crate::names::Names;
+use crate::model::cluster::Cluster;
+use crate::model::names::Names;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BackupCommand {

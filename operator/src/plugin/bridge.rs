@@ -8,8 +8,8 @@ use super::access::Access;
 use super::failure::Failure;
 use super::picture::unknown_settings;
 use super::{Answer, Output};
-use crate::cluster::Cluster;
 use crate::keyring;
+use crate::model::cluster::Cluster;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BridgeCommand {

@@ -11,7 +11,7 @@ use xmpp_node_api::time::Timestamp;
 use super::picture::Picture;
 use super::status::unseen;
 use super::{Answer, Output};
-use crate::view::View;
+use crate::members::view::View;
 
 type Finding = xmpp_doctor::Finding<String>;
 

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use super::access::NODE_DIR;
 use super::failure::Failure;
 use super::{Output, Target};
-use crate::names::CONTAINER;
+use crate::model::names::CONTAINER;
 
 /// The standard input of a command in a pod.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use super::access::Access;
 use super::failure::Failure;
 use super::picture::unknown_settings;
 use super::{Answer, Output};
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 #[derive(Serialize)]
 struct Transferred {

@@ -13,10 +13,10 @@ use xmpp_node_api::status::NodeStatus;
 use super::access::Access;
 use super::failure::Failure;
 use crate::api::seen_event;
-use crate::cluster::{Cluster, Settings};
 use crate::crd::XmppCluster;
+use crate::members::view::{View, judge};
+use crate::model::cluster::{Cluster, Settings};
 use crate::observe::Observed;
-use crate::view::{View, judge};
 
 /// One cluster, as far as the plugin's user may see it.
 pub(super) struct Picture {

@@ -10,7 +10,7 @@ use super::picture::Picture;
 use super::text::{row, table};
 use super::{Answer, Output};
 use crate::crd::XmppClusterStatus;
-use crate::view::View;
+use crate::members::view::View;
 
 #[derive(Serialize)]
 struct Status<'a> {
@@ -63,7 +63,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
 }
 
 fn members<'a>(picture: &'a Picture, view: &'a View) -> Vec<Member<'a>> {
-    let member = |pod: &'a crate::view::Pod| {
+    let member = |pod: &'a crate::members::view::Pod| {
         let said = picture.members.get(&pod.name);
         let trouble = pod.trouble.as_ref();
         Member {

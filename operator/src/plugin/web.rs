@@ -21,7 +21,7 @@ use super::access::Access;
 use super::failure::Failure;
 use super::{Answer, Output, finish};
 use crate::crd::XmppCluster;
-use crate::names::WEB_PORT;
+use crate::model::names::WEB_PORT;
 
 #[derive(Args, Debug)]
 pub(super) struct WebCommand {

@@ -10,9 +10,9 @@ use super::conflicts::stands_back;
 use super::retention::bridge_of;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{Object, is_applied};
-use crate::cluster::Cluster;
 use crate::model::Conflict;
-use crate::update;
+use crate::model::cluster::Cluster;
+use crate::plan::update;
 
 /// The objects after this step.
 #[derive(Default)]
@@ -154,7 +154,7 @@ fn is_unneeded(cluster: &Cluster, object: &Object, is_wanted: impl Fn() -> bool)
 mod tests {
     use super::*;
     use crate::build::tests::cluster;
-    use crate::names::BRIDGE;
+    use crate::model::names::BRIDGE;
     use serde_json::json;
 
     #[test]

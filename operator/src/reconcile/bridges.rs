@@ -11,9 +11,9 @@ use xmpp_node_client::admin::ClientError;
 use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::bridges::{Wanted, changes};
 use crate::crd::XmppCluster;
 use crate::keyring;
+use crate::settings::bridges::{Wanted, changes};
 
 /// The state of the cluster's bridges after this step.
 #[derive(Default)]

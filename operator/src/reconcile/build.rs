@@ -10,13 +10,13 @@ use super::turns::Progress;
 use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
-use crate::cluster::Cluster;
 use crate::crd::{TokensSpec, UpdatePolicy};
 use crate::keyring;
+use crate::model::cluster::Cluster;
+use crate::model::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
+use crate::model::release::Release;
 use crate::model::{Plan, Record, Step};
-use crate::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
-use crate::release::Release;
-use crate::update::{self, Running, Update, Waits, window};
+use crate::plan::update::{self, Running, Update, Waits, window};
 
 /// The objects that the cluster should have.
 pub(super) struct Built {

@@ -1,4 +1,4 @@
-//! The step *reconcile*, for `spec.chat`: sends the requests of [`crate::chat`] to the leader.
+//! The step *reconcile*, for `spec.chat`: sends the requests of [`crate::settings::chat`] to the leader.
 //!
 //! What the leader refuses becomes a condition, and holds back no other step: a database that is away must not keep members from being
 //! repaired.
@@ -17,10 +17,10 @@ use xmpp_node_client::admin::ClientError;
 use super::domains::{LEVEL, level, needs_level, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
-use crate::chat::{self, Record, Wanted};
 use crate::crd::{RoomsSpec, XmppClusterSpec};
-use crate::domains::{self, Fault};
+use crate::model::Verdict;
+use crate::settings::chat::{self, Record, Wanted};
+use crate::settings::domains::{self, Fault};
 
 /// Key of the cluster's record: the [`Record`] of chat.
 const RECORD: &str = "chat";
@@ -44,7 +44,7 @@ pub(super) struct KnownChat {
 #[derive(Default)]
 pub(super) struct ChatResult {
     /// The condition, if the spec asks for chat.
-    pub(super) told: Option<Told>,
+    pub(super) told: Option<Verdict>,
     /// A request was fulfilled.
     pub(super) changed: bool,
     /// The erasures that wait for the level.
@@ -348,7 +348,7 @@ pub(super) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
 
 /// The spec with the size that the volumes really have.
 fn with_volumes(ctx: &ReconcileContext<'_>) -> XmppClusterSpec {
-    crate::volumes::with_real_size(&ctx.cluster.spec, &ctx.observed.claims)
+    crate::plan::volumes::with_real_size(&ctx.cluster.spec, &ctx.observed.claims)
 }
 
 fn record(ctx: &ReconcileContext<'_>) -> Record {
@@ -377,8 +377,8 @@ fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Fault {
     }
 }
 
-fn told(holds: Option<bool>, (reason, message): Fault) -> Told {
-    Told {
+fn told(holds: Option<bool>, (reason, message): Fault) -> Verdict {
+    Verdict {
         kind: "ChatReady",
         holds,
         reason: reason.to_owned(),

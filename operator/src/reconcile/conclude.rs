@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::{Done, ReconcileContext, backups, erasure, volumes};
-use crate::chat::store_condition;
-use crate::dns::DnsFinding;
 use crate::keyring::{self, NOT_ISSUED};
+use crate::members::view::{Pod, View};
 use crate::model::Plan;
-use crate::refusals::{self, Refused};
+use crate::report::dns::DnsFinding;
+use crate::report::refusals::{self, Refused};
 use crate::report::{Findings, UsersState};
-use crate::view::{Pod, View};
+use crate::settings::chat::store_condition;
 
 /// Rest of the validity of a member's internal certificate that shows that it gets no new one: seven days. The operator renews them a month before.
 const LATE_MS: i64 = 7 * 86_400_000;

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use xmpp_core::backoff;
 
 use crate::api::{Object, difference, hash};
-use crate::cluster::Cluster;
 use crate::model::Conflict;
-use crate::names::{MANAGER, OPERATOR};
+use crate::model::cluster::Cluster;
+use crate::model::names::{MANAGER, OPERATOR};
 
 /// Number of equal writes of an object after which its content counts as disputed.
 const MANY: u32 = 3;

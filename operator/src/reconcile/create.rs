@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use super::{Done, ReconcileError, Reconciler, Result};
 use crate::api::ApiError;
 use crate::backup::restoring::RESTORED;
-use crate::cluster::Cluster;
 use crate::keyring;
-use crate::names::{BRIDGE, CLUSTER_ID};
+use crate::model::cluster::Cluster;
+use crate::model::names::{BRIDGE, CLUSTER_ID};
 use crate::observe::Observed;
 
 impl Reconciler {

@@ -1,8 +1,8 @@
-//! The step *label*: assigns each pod to the PodDisruptionBudget that [`crate::disruption`] has chosen.
+//! The step *label*: assigns each pod to the PodDisruptionBudget that [`crate::plan::disruption`] has chosen.
 
 use super::{ReconcileContext, Reconciler, Result};
-use crate::disruption::label;
-use crate::names::DISRUPTION;
+use crate::model::names::DISRUPTION;
+use crate::plan::disruption::label;
 
 impl Reconciler {
     /// *Writes.* Corrects the labels. Removals come first, so that the budget never counts too many pods.

@@ -1,4 +1,4 @@
-//! The step *reconcile*, for `spec.domains`, `spec.roomServices` and `spec.jitsi`: sends the requests of [`crate::domains`] to the
+//! The step *reconcile*, for `spec.domains`, `spec.roomServices` and `spec.jitsi`: sends the requests of [`crate::settings::domains`] to the
 //! leader, and removes what the operator has made and the spec no longer names.
 
 mod directories;
@@ -16,9 +16,9 @@ pub(super) use self::directories::{Trials, outgoing_ports};
 use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
-use crate::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
+use crate::model::Verdict;
 use crate::report::is_tolerated;
+use crate::settings::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
 
 /// The level of a cluster from which it has all this.
 pub(super) const LEVEL: u16 = 5;
@@ -29,7 +29,7 @@ const RECORD: &str = "domains";
 #[derive(Default)]
 pub(super) struct DomainsResult {
     /// The conditions about them.
-    pub(super) told: Vec<Told>,
+    pub(super) told: Vec<Verdict>,
     /// One of them was added or removed.
     pub(super) changed: bool,
     /// The erasures that wait for the level.
@@ -282,7 +282,7 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)>
 }
 
 /// *Pure.* One condition for each kind that the spec names or that has a fault.
-fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> Vec<Told> {
+fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> Vec<Verdict> {
     let told = |kind: Kind| {
         let asked = wanted.iter().filter(|it| it.thing.kind == kind).count();
         let mut faults = faults.iter().filter(|(of, _)| *of == kind);
@@ -304,7 +304,7 @@ fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> 
                 (Some(true), "Served", message)
             }
         };
-        Some(Told {
+        Some(Verdict {
             kind: kind.condition(),
             holds,
             reason: reason.to_owned(),

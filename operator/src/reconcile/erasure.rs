@@ -1,4 +1,4 @@
-//! What the steps need to know about [erasures](crate::erasure), and their condition.
+//! What the steps need to know about [erasures](crate::settings::erasure), and their condition.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,8 @@ use xmpp_node_api::status::NodeStatus;
 
 use super::domains::level;
 use super::{Done, ReconcileContext, Result};
-use crate::backup::Told;
-use crate::erasure::{self, Policy};
+use crate::model::Verdict;
+use crate::settings::erasure::{self, Policy};
 
 /// The targets whose erasure is pending.
 pub(super) type Pending = BTreeSet<ErasureTarget>;
@@ -30,11 +30,11 @@ impl ReconcileContext<'_> {
 }
 
 /// *Pure.* The condition `ErasurePending`. Without a leader it stays as it is, since the deadlines do.
-pub(super) fn condition(ctx: &ReconcileContext<'_>, done: &Done) -> Option<Told> {
+pub(super) fn condition(ctx: &ReconcileContext<'_>, done: &Done) -> Option<Verdict> {
     let Some(leader) = ctx.started_leader() else {
         let mut all = ctx.resource.status.iter().flat_map(|it| &it.conditions);
         let old = all.find(|it| it.type_ == erasure::CONDITION)?;
-        return Some(Told {
+        return Some(Verdict {
             kind: erasure::CONDITION,
             holds: Some(old.status == "True"),
             reason: old.reason.clone(),

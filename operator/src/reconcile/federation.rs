@@ -1,4 +1,4 @@
-//! The step *reconcile*, for `spec.federation`: sends the settings of [`crate::federation`], the blocked domains and the abuse address to the
+//! The step *reconcile*, for `spec.federation`: sends the settings of [`crate::settings::federation`], the blocked domains and the abuse address to the
 //! leader. It follows the steps that create the domains, room services and bridges which the settings name.
 
 use std::collections::BTreeSet;
@@ -10,9 +10,9 @@ use xmpp_node_api::status::NodeStatus;
 use super::domains::{level, refusal, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
-use crate::domains::Fault;
-use crate::federation::{member_fault, parts, remote, summary, wanted};
+use crate::model::Verdict;
+use crate::settings::domains::Fault;
+use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
 
 /// Key of the cluster's record: the [`Record`].
 const NOTE: &str = "federation";
@@ -31,7 +31,7 @@ struct Record {
 #[derive(Default)]
 pub(super) struct FederationResult {
     /// The condition, if the spec has the field.
-    pub(super) told: Option<Told>,
+    pub(super) told: Option<Verdict>,
     /// A setting was changed.
     pub(super) changed: bool,
 }
@@ -53,7 +53,7 @@ impl Reconciler {
         let (cluster, record) = (ctx.cluster, ctx.noted::<Record>(NOTE));
         let is_asked = cluster.spec.federation.is_some();
         let result = |holds, (reason, message): Fault, changed| FederationResult {
-            told: is_asked.then(|| Told {
+            told: is_asked.then(|| Verdict {
                 kind: "FederationReady",
                 holds,
                 reason: reason.to_owned(),

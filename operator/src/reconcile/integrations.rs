@@ -7,11 +7,11 @@ use tokio::time::Instant;
 
 use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
-use crate::backup::Told;
 use crate::build::{Integration, integrations};
-use crate::cluster::Cluster;
 use crate::keyring;
-use crate::names::MANAGER;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
+use crate::model::names::MANAGER;
 
 /// The third-party objects after this step.
 #[derive(Default)]
@@ -21,7 +21,7 @@ pub(super) struct IntegrationsResult {
     /// What cert-manager says about a certificate that is not issued yet.
     pub(super) certificate: Option<String>,
     /// What Gateways say about the route, if the spec asks for one.
-    pub(super) route: Option<Told>,
+    pub(super) route: Option<Verdict>,
 }
 
 impl Reconciler {

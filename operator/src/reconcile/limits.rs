@@ -1,4 +1,4 @@
-//! The step *reconcile*, for the limits and budgets that the spec names: sends the change of [`crate::limits`] to the leader.
+//! The step *reconcile*, for the limits and budgets that the spec names: sends the change of [`crate::settings::limits`] to the leader.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -9,9 +9,9 @@ use xmpp_node_api::status::NodeStatus;
 use super::domains::{LEVEL, level, needs_level, refusal, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
-use crate::domains::Fault;
-use crate::limits::{self, Former, Values};
+use crate::model::Verdict;
+use crate::settings::domains::Fault;
+use crate::settings::limits::{self, Former, Values};
 
 /// Key of the cluster's record: the [`Former`] values.
 const NOTE: &str = "limits";
@@ -20,7 +20,7 @@ const NOTE: &str = "limits";
 #[derive(Default)]
 pub(super) struct LimitsResult {
     /// The condition, if the spec names a limit of the cluster.
-    pub(super) told: Option<Told>,
+    pub(super) told: Option<Verdict>,
     /// A limit was changed.
     pub(super) changed: bool,
 }
@@ -38,7 +38,7 @@ impl Reconciler {
             return Ok(LimitsResult::default());
         }
         let result = |holds, (reason, message): Fault, changed| LimitsResult {
-            told: Some(Told {
+            told: Some(Verdict {
                 kind: "LimitsReady",
                 holds,
                 reason: reason.to_owned(),

@@ -11,7 +11,7 @@ use super::chat::KnownChat;
 use super::conflicts::Writes;
 use super::domains::Trials;
 use super::rooms::KnownRooms;
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// The memory of all clusters.
 pub(super) struct Memory {

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::ReconcileContext;
 use crate::api::Object;
-use crate::names::{CLIENT_PORTS, KEEPS_MEMORY_LIMIT};
-use crate::update;
+use crate::model::names::{CLIENT_PORTS, KEEPS_MEMORY_LIMIT};
+use crate::plan::update;
 
 impl ReconcileContext<'_> {
     /// The memory limit that the members have, or are about to get.

@@ -3,16 +3,19 @@
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
-use crate::backup::Told;
 use crate::build::jitsi_proxy;
-use crate::cluster::Cluster;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
 
 /// Type of the condition.
 const KIND: &str = "JitsiProxyReady";
 
 impl Reconciler {
     /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the spec asks for a proxy.
-    pub(super) async fn reconcile_proxy(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Told>> {
+    pub(super) async fn reconcile_proxy(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<Option<Verdict>> {
         let cluster = ctx.cluster;
         let is_asked = cluster.spec.jitsi.is_some();
         let was_gone = self
@@ -30,7 +33,7 @@ impl Reconciler {
             Err((reason, message)) => (Some(false), reason, message),
             Ok(set) => state(cluster, set.as_ref()),
         };
-        Ok(Some(Told {
+        Ok(Some(Verdict {
             kind: KIND,
             holds,
             reason: reason.to_owned(),

@@ -9,10 +9,10 @@ use tracing::warn;
 use super::conflicts::stands_back;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::cluster::Cluster;
 use crate::crd::{XmppCluster, XmppClusterStatus};
-use crate::dns::{self, DnsFinding};
-use crate::refusals;
+use crate::model::cluster::Cluster;
+use crate::report::dns::{self, DnsFinding};
+use crate::report::refusals;
 use crate::report::{self, Findings};
 
 /// Least time between two writes of the status if only bridges have changed: bridges come and go as they like.

@@ -1,7 +1,7 @@
 //! Decides when the next reconciliation is due.
 
 use super::{Requeue, route};
-use crate::backup::Told;
+use crate::model::Verdict;
 use crate::model::{Step, Waiting};
 use crate::report::{Findings, SERVED};
 
@@ -12,7 +12,7 @@ pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Re
     let ending = pods().any(|pod| pod.terminating);
     let dns = found.dns.as_ref();
     // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
-    let is_unwatched = |it: &Told| {
+    let is_unwatched = |it: &Verdict| {
         it.kind == route::KIND || (SERVED.contains(&it.kind) && it.holds == Some(false))
     };
     match &found.plan.step {

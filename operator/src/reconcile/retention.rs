@@ -9,11 +9,11 @@ use serde_json::{Map, Value, json};
 
 use super::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::Object;
-use crate::cluster::Cluster;
 use crate::crd::Retention;
 use crate::model::Record;
-use crate::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
-use crate::update;
+use crate::model::cluster::Cluster;
+use crate::model::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
+use crate::plan::update;
 
 /// Key of the cluster's record: the image of the members.
 pub(super) const IMAGE: &str = "image";

@@ -12,9 +12,9 @@ use xmpp_node_client::admin::ClientError;
 use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
-use crate::erasure::{self, Method, Policy};
+use crate::model::Verdict;
+use crate::settings::erasure::{self, Method, Policy};
 
 /// The level of a cluster from which there are rooms.
 const LEVEL: u16 = 2;
@@ -34,7 +34,7 @@ pub(super) struct KnownRooms {
 #[derive(Default)]
 pub(super) struct RoomsResult {
     /// The condition, if the spec says something about rooms.
-    pub(super) told: Option<Told>,
+    pub(super) told: Option<Verdict>,
     /// They were switched on or off, or changed.
     pub(super) changed: bool,
     /// The erasures that wait for the level.
@@ -194,8 +194,8 @@ fn hash(asked: &RoomsSpec, held: &impl std::fmt::Debug) -> u64 {
     hasher.finish()
 }
 
-fn told(holds: Option<bool>, reason: &str, message: String) -> Told {
-    Told {
+fn told(holds: Option<bool>, reason: &str, message: String) -> Verdict {
+    Verdict {
         kind: "RoomsReady",
         holds,
         reason: reason.to_owned(),

@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use crate::backup::Told;
+use crate::model::Verdict;
 
 /// Type of the condition.
 pub(super) const KIND: &str = "RouteReady";
 
 /// The condition, from the objects as they were found.
-pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Told {
-    let tell = |holds, reason: &str, message: String| Told {
+pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Verdict {
+    let tell = |holds, reason: &str, message: String| Verdict {
         kind: KIND,
         holds,
         reason: reason.to_owned(),

@@ -7,8 +7,9 @@ use xmpp_node_api::status::NodeStatus;
 use super::domains::{level, refusal, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{NewEvent, quantity};
-use crate::domains::Fault;
-use crate::{limits, volumes};
+use crate::plan::volumes;
+use crate::settings::domains::Fault;
+use crate::settings::limits;
 
 /// Key of the cluster's record. It is present while the size of the cluster comes from the spec.
 const NOTE: &str = "sized";

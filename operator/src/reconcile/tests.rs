@@ -37,7 +37,7 @@ use xmpp_node_client::tls::install_provider;
 use self::server::Server;
 use super::*;
 use crate::build::tests::cluster;
-use crate::cluster::Settings;
+use crate::model::cluster::Settings;
 
 /// The smallest example, with one member, one bridge and the users of a Secret.
 fn manifest() -> XmppCluster {

@@ -1,4 +1,4 @@
-//! The step *rewind*: corrects the operator's records when the [state has gone back in time](crate::timeline).
+//! The step *rewind*: corrects the operator's records when the [state has gone back in time](crate::settings::timeline).
 //!
 //! The steps that follow then set each password again, and remove again what the operator had removed.
 
@@ -10,7 +10,7 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::keyring;
 use crate::model::{Plan, Record, Step};
-use crate::timeline::Mark;
+use crate::settings::timeline::Mark;
 
 /// Key of the cluster's record: the [`Mark`] of the operator's last change.
 const NOTE: &str = "timeline";

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// Time after the start of the operator in which no update begins. A cluster whose pods were being replaced when the last operator
 /// stopped takes its turn back meanwhile.

@@ -12,11 +12,11 @@ use xmpp_node_client::admin::ClientError;
 use super::memory::Remembered;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::{ApiError, NewEvent};
-use crate::cluster::Cluster;
-use crate::erasure::{DISABLING_LEVEL, Policy};
 use crate::keyring::{self, WantedUsers};
+use crate::model::cluster::Cluster;
 use crate::report::UsersState;
-use crate::users::{Change, Entry, Held, Record, Removal, changes};
+use crate::settings::erasure::{DISABLING_LEVEL, Policy};
+use crate::settings::users::{Change, Entry, Held, Record, Removal, changes};
 
 /// The state of the cluster's users after this step.
 #[derive(Default)]

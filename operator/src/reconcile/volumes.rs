@@ -5,14 +5,14 @@ use serde_json::Value;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, quantity};
 use crate::build::ClaimTemplate;
-use crate::cluster::Cluster;
 use crate::keyring;
+use crate::members::view::View;
 use crate::model::Record;
-use crate::names::REPLACE;
+use crate::model::cluster::Cluster;
+use crate::model::names::REPLACE;
 use crate::observe::Observed;
-use crate::view::View;
-pub(super) use crate::volumes::VolumeFault;
-use crate::volumes::{self, Wanted, capacity, class, is_blank, request};
+pub(super) use crate::plan::volumes::VolumeFault;
+use crate::plan::volumes::{self, Wanted, capacity, class, is_blank, request};
 
 /// Annotation of the StatefulSet: the size and class of claims with which it was created. A webhook that changes them would otherwise
 /// have it created again and again.
@@ -277,7 +277,8 @@ mod tests {
             ..Observed::default()
         };
         let (cluster, answers) = (cluster("small"), crate::members::Answers::new());
-        let view = crate::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
+        let view =
+            crate::members::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
         assert!(view.pods[0].replace);
         let (reason, message) = fault(&cluster, &observed, &view).expect("it is told of");
         assert_eq!(reason, "VolumeDeleted");

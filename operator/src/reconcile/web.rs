@@ -1,4 +1,4 @@
-//! The step *reconcile*, for `spec.web`: sends the changes of [`crate::web`] to the leader. A fault affects only the condition `WebReady`.
+//! The step *reconcile*, for `spec.web`: sends the changes of [`crate::settings::web`] to the leader. A fault affects only the condition `WebReady`.
 
 use kube::ResourceExt as _;
 use ring::hmac;
@@ -8,11 +8,11 @@ use xmpp_node_api::status::NodeStatus;
 use super::domains::{level, refusal, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::NewEvent;
-use crate::backup::Told;
-use crate::domains::Fault;
 use crate::keyring::KeyError;
-use crate::names::SERVES_WEB;
-use crate::web::{Entry, Record, Wanted, trim};
+use crate::model::Verdict;
+use crate::model::names::SERVES_WEB;
+use crate::settings::domains::Fault;
+use crate::settings::web::{Entry, Record, Wanted, trim};
 
 /// Key of the cluster's record: the [`Record`] of web accounts.
 const NOTE: &str = "webAccounts";
@@ -25,7 +25,7 @@ const MAX_CHANGES: usize = 10;
 #[derive(Default)]
 pub(super) struct WebResult {
     /// The condition, if the spec enables the pages.
-    pub(super) told: Option<Told>,
+    pub(super) told: Option<Verdict>,
     /// An account was changed.
     pub(super) changed: bool,
 }
@@ -140,7 +140,7 @@ fn hash_key(ctx: &ReconcileContext<'_>) -> Result<hmac::Key, KeyError> {
     ))
 }
 
-fn condition(ctx: &ReconcileContext<'_>, fault: Option<&Fault>, changed: bool) -> Told {
+fn condition(ctx: &ReconcileContext<'_>, fault: Option<&Fault>, changed: bool) -> Verdict {
     let is_served = ctx
         .observed
         .pods
@@ -175,7 +175,7 @@ fn condition(ctx: &ReconcileContext<'_>, fault: Option<&Fault>, changed: bool) -
             "open the web pages with `kubectl xmpp web`",
         ),
     };
-    Told {
+    Verdict {
         kind: "WebReady",
         holds,
         reason: reason.to_owned(),

@@ -4,12 +4,12 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::{Findings, SERVED, UsersState};
-use crate::chat::store_trouble;
 use crate::crd::status::XmppClusterStatus;
-use crate::disruption::first_obstacle;
+use crate::members::view::Group;
 use crate::model::{Step, Waiting};
+use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
-use crate::view::Group;
+use crate::settings::chat::store_trouble;
 
 mod capacity;
 mod spread;

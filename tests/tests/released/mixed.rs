@@ -3,7 +3,7 @@
 
 use anyhow::{Result, ensure};
 use xmpp_core::router::Level;
-use xmpp_operator::release::Release;
+use xmpp_operator::model::release::Release;
 
 use super::node::soon;
 use super::site::Site;

@@ -92,7 +92,7 @@ fn domains_services_and_settings_of_jitsi_replace_no_pod() {
         "jitsi": { "release": "other", "login": "Passwords", "proxy": { "image": "mine" } },
     }));
     let set = |cluster: &Cluster| {
-        let built = crate::update::build(cluster, None, |it| objects(it, &Inputs::default()));
+        let built = crate::plan::update::build(cluster, None, |it| objects(it, &Inputs::default()));
         built.expect("written").0.pop()
     };
     assert_eq!(set(&changed), set(&with(&json!({}))));

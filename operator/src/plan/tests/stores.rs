@@ -4,7 +4,7 @@ use xmpp_node_api::status::StoreState::{Complete, Failed, Filling, Full, Gap};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 
 use super::*;
-use crate::chat::store_condition;
+use crate::settings::chat::store_condition;
 
 pub(crate) fn with(states: [StoreState; 3]) -> View {
     let mut view = three();

@@ -3,8 +3,8 @@
 use xmpp_node_api::admin::{Chat, ErasureTarget, call};
 
 use super::Run;
-use crate::domains::Fault;
-use crate::erasure::{self, Method};
+use crate::settings::domains::Fault;
+use crate::settings::erasure::{self, Method};
 
 /// The longest retention, in days.
 const LONGEST: u32 = 36_500;

@@ -16,8 +16,8 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use crate::build::port_of;
-use crate::domains::{Fault, Kind, Wanted, field_of};
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::settings::domains::{Fault, Kind, Wanted, field_of};
 
 const RETRY: Duration = Duration::from_secs(30);
 /// Key of the cluster's record: the ports of the directories in force.

@@ -17,10 +17,10 @@ use xmpp_node_api::admin::{Jitsi, Request};
 use super::{level, record};
 use crate::api::hash;
 use crate::crd::JitsiSpec;
-use crate::domains::{self, Fault, Kind, Origin, Wanted, field_of};
-use crate::jitsi_chart::shown;
-use crate::names::APPLY_JITSI_CHART;
+use crate::keyring::jitsi_chart::shown;
+use crate::model::names::APPLY_JITSI_CHART;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
+use crate::settings::domains::{self, Fault, Kind, Origin, Wanted, field_of};
 
 /// Key of the cluster's record: the objects of Jitsi's chart that were found.
 const NOTE: &str = "jitsiChart";

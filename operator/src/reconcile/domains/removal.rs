@@ -6,10 +6,10 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
 use super::{Progress, refusal};
-use crate::domains::{self, Fault, Kind, Origin, Thing, Wanted};
-use crate::erasure::{self, Method};
 use crate::reconcile::erasure::Pending;
 use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::domains::{self, Fault, Kind, Origin, Thing, Wanted};
+use crate::settings::erasure::{self, Method};
 
 impl Progress {
     /// Notes of each thing that the spec names for the first time, or again, whether it is there already.

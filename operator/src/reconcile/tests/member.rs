@@ -24,7 +24,7 @@ use xmpp_web::server::{Welcome, serve};
 
 use self::state::State;
 use super::server::Server;
-use crate::names::ADMIN_PORT;
+use crate::model::names::ADMIN_PORT;
 
 /// An address of this machine's loopback that no other program uses.
 pub(super) const IP: &str = "127.88.0.1";

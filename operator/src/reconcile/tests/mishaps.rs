@@ -22,7 +22,7 @@ impl World {
 
     fn members_image(&self) -> String {
         let set = self.server.get("statefulsets", "xmpp");
-        crate::update::image(&set["spec"]["template"]).to_owned()
+        crate::plan::update::image(&set["spec"]["template"]).to_owned()
     }
 
     /// Spoils a certificate, and asserts that the next reconciliation renews it and reports the refusal of something else. Returns its writes.
@@ -111,6 +111,6 @@ async fn kubernetes_is_made_to_try_again_while_it_cannot_create_pods() {
     world.server.put("events", "quota", event);
     world.reconcile().await;
     let set = world.server.get("statefulsets", "xmpp");
-    assert!(set["metadata"]["annotations"][crate::names::RETRIED].is_string());
+    assert!(set["metadata"]["annotations"][crate::model::names::RETRIED].is_string());
     assert_eq!(world.condition("Degraded").1, "FailedCreate");
 }

@@ -12,8 +12,8 @@ use super::jitsi::install;
 use super::member::Member;
 use super::*;
 use crate::crd::{UpdatePolicy, XmppClusterSpec};
-use crate::names::UPDATE;
-use crate::update;
+use crate::model::names::UPDATE;
+use crate::plan::update;
 
 const IMAGE: &str = concat!("xmpp-node:", env!("CARGO_PKG_VERSION"));
 

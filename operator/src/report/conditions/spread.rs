@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Conditions;
-use crate::names::REPLACE;
+use crate::model::names::REPLACE;
 use crate::report::Findings;
 
 const KIND: &str = "MembersSpread";

@@ -1,9 +1,9 @@
 //! The condition `UpdateAvailable`.
 
 use super::Conditions;
-use crate::names::UPDATE;
+use crate::model::names::UPDATE;
+use crate::plan::update::{Update, Waits};
 use crate::report::Findings;
-use crate::update::{Update, Waits};
 
 /// Tells of an update of the pods, and of what it waits for.
 pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {

@@ -14,9 +14,9 @@ use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::time::timeout;
 
 use crate::build::zone_lines;
-use crate::cluster::Cluster;
 use crate::crd::Expose;
-use crate::names::COMPONENT_PORT_NAME;
+use crate::model::cluster::Cluster;
+use crate::model::names::COMPONENT_PORT_NAME;
 
 /// Most targets of an answer that are looked up: more than any cluster has members.
 const MOST_TARGETS: usize = 16;

@@ -6,7 +6,7 @@ use kube::Resource as _;
 use serde_json::{Value, json};
 
 use crate::crd::{Retention, SecretRef, XmppCluster, XmppClusterSpec};
-use crate::names::{
+use crate::model::names::{
     CLIENT_PORTS, COMPONENT_PORT, COMPONENT_PORT_NAME, JITSI_HTTP_PORT, NOT_PRUNED, Names,
     SERVER_PORTS, WEB_SOCKET_PORT_NAME,
 };

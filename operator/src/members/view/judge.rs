@@ -5,11 +5,13 @@ use k8s_openapi::api::core::v1::Pod as KubePod;
 
 use super::{Pod, View, Volume};
 use crate::api::Object;
-use crate::cluster::Cluster;
 use crate::members::Answers;
-use crate::names::{CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY};
+use crate::members::pod_diagnosis;
+use crate::model::cluster::Cluster;
+use crate::model::names::{
+    CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY,
+};
 use crate::observe::{Observed, is_past, is_ready, is_running};
-use crate::pod_diagnosis;
 
 /// *Pure.* Puts together what a reconciliation has read about the members.
 #[must_use]

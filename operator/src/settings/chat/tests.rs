@@ -6,7 +6,7 @@ use xmpp_node_client::issue::Authority;
 use super::*;
 use crate::build::integrations;
 use crate::build::tests::cluster;
-use crate::cluster::Cluster;
+use crate::model::cluster::Cluster;
 
 /// The smallest example with these further fields.
 fn with(fields: &Value) -> Cluster {

@@ -15,10 +15,10 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 use crate::api::{Object, covers, hash};
-use crate::cluster::Cluster;
 use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
-use crate::names::{CONTAINER, UPDATE};
-use crate::release::Release;
+use crate::model::cluster::Cluster;
+use crate::model::names::{CONTAINER, UPDATE};
+use crate::model::release::Release;
 
 pub mod window;
 

@@ -15,10 +15,10 @@ use xmpp_node_api::status::{ClientRefusalCause, NodeStatus};
 
 use self::merge::{Merged, merge};
 use super::{Fault, directory, given, tokens, value};
-use crate::backup::Told;
 use crate::crd::{AccountSource, JitsiLoginKind, JitsiSpec, RelayKind, RelaySpec, RelayTransport};
 use crate::keyring::Secrets;
-use crate::names::Names;
+use crate::model::Verdict;
+use crate::model::names::Names;
 
 const AT: &str = "spec.jitsi";
 
@@ -226,8 +226,8 @@ fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Fault> {
 
 /// *Pure.* The condition that tells whether jicofo and a videobridge are there. `members` are the statuses of all members.
 #[must_use]
-pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Told {
-    let told = |holds, reason: &str, message| Told {
+pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Verdict {
+    let told = |holds, reason: &str, message| Verdict {
         kind: "JitsiConnected",
         holds,
         reason: reason.to_owned(),

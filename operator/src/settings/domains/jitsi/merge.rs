@@ -16,8 +16,8 @@ use xmpp_node_api::admin::{Directory, Jitsi, JitsiFeatures, JitsiLogin, Ldap, To
 
 use super::AT;
 use crate::crd::JitsiSpec;
-use crate::domains::{Fault, field_of};
-use crate::jitsi_chart::Chart;
+use crate::keyring::jitsi_chart::Chart;
+use crate::settings::domains::{Fault, field_of};
 
 pub(super) struct Merged {
     pub(super) jitsi: Jitsi,

@@ -4,7 +4,7 @@
 //! the Secret but is never removed. The operator therefore notes that it creates a user before it does so. It compares passwords by
 //! keyed hashes, so an unchanged password causes no request.
 //!
-//! A removed user keeps its data for the [grace period](crate::erasure), and is put back if its key returns. Its entry stays in the record,
+//! A removed user keeps its data for the [grace period](crate::settings::erasure), and is put back if its key returns. Its entry stays in the record,
 //! since a restore may bring the user back.
 //!
 //! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
@@ -15,7 +15,7 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
 
-use crate::erasure::{self, DISABLING_LEVEL, Method, Policy};
+use crate::settings::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
 /// Most users that one reconciliation changes. Each costs a member some milliseconds, and other clusters wait for the end of the reconciliation.
 pub const AT_ONCE: usize = 50;

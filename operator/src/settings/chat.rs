@@ -15,8 +15,8 @@ use xmpp_node_api::status::StoreBackend;
 pub use self::store::{store_condition, store_trouble};
 use crate::api::quantity;
 use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadSpec, XmppClusterSpec};
-use crate::domains::{Fault, value};
 use crate::keyring::{self, Secrets};
+use crate::settings::domains::{Fault, value};
 
 /// The smallest volume that has space for a store, in bytes.
 const LEAST_VOLUME: u64 = 512 << 20;
@@ -270,5 +270,5 @@ fn field_of(key: &str) -> String {
     let key = key
         .replace("secret_access_key", "credentials_ref")
         .replace("access_key_id", "credentials_ref");
-    crate::domains::field_of(&key)
+    crate::settings::domains::field_of(&key)
 }

@@ -13,14 +13,14 @@
 
 use xmpp_node_api::status::{StoreBackend, StoreState};
 
-use crate::names::{BUDGETED, EVICTABLE, Names};
+use crate::members::view::{Group, Pod, View};
+use crate::model::names::{BUDGETED, EVICTABLE, Names};
 use crate::plan::state_differs;
-use crate::view::{Group, Pod, View};
 
 /// Why the other members cannot rely on a member: a reason in one word, and a message.
 pub type Obstacle = (&'static str, String);
 
-/// *Pure.* The value of [`DISRUPTION`](crate::names::DISRUPTION) that a pod should have.
+/// *Pure.* The value of [`DISRUPTION`](crate::model::names::DISRUPTION) that a pod should have.
 #[must_use]
 pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
     let group = view.group();

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use xmpp_node_api::admin::{Directory, TokenKeys};
 
 use super::*;
-use crate::jitsi_chart::{Contents, Sources};
 use crate::keyring::Data;
+use crate::keyring::jitsi_chart::{Contents, Sources};
 
 const KEY: &str = "hunter2-of-the-tokens";
 const JWT: &str = "ENABLE_AUTH=true ENABLE_GUESTS=true AUTH_TYPE=jwt JWT_APP_ID=app JWT_APP_SECRET=hunter2-of-the-tokens";

@@ -5,9 +5,9 @@
 
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 
-use crate::backup::Told;
 use crate::crd::XmppClusterSpec;
-use crate::names::Names;
+use crate::model::Verdict;
+use crate::model::names::Names;
 
 /// The level of a cluster from which it has grace periods.
 pub const LEVEL: u16 = 6;
@@ -89,7 +89,7 @@ pub fn condition(
     level: u16,
     pending: Option<&ErasureStatus>,
     held_back: &[ErasureTarget],
-) -> Told {
+) -> Verdict {
     let (holds, reason, message) = match pending {
         Some(pending) => (true, "ErasureScheduled", scheduled(names, pending)),
         None if held_back.is_empty() => {
@@ -97,7 +97,7 @@ pub fn condition(
         }
         None => (true, "ErasureHeldBack", waiting(level, held_back)),
     };
-    Told {
+    Verdict {
         kind: CONDITION,
         holds: Some(holds),
         reason: reason.to_owned(),

@@ -9,10 +9,10 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::status::NodeStatus;
 
-use crate::cluster::Cluster;
 use crate::crd::{Expose, FederatedDomain, FederationModeKind};
-use crate::domains::Fault;
 use crate::keyring::{Secrets, read_ca};
+use crate::model::cluster::Cluster;
+use crate::settings::domains::Fault;
 
 /// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves the one in `held`.
 pub(crate) fn wanted(

@@ -7,8 +7,8 @@ use xmpp_node_api::dns_name;
 use super::AT;
 use super::merge::differs;
 use crate::crd::JitsiSpec;
-use crate::domains::Fault;
-use crate::jitsi_chart::{Chart, shown};
+use crate::keyring::jitsi_chart::{Chart, shown};
+use crate::settings::domains::Fault;
 
 /// The maximum number of refusals that one message shows.
 const SHOWN: usize = 3;

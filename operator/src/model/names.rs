@@ -39,7 +39,7 @@ pub const CONTAINER: &str = "xmpp-node";
 pub const MANAGER: &str = "xmpp-operator";
 /// Label of a pod that the Services for bridges select. The operator removes it from a pod that is about to be deleted.
 pub const SERVING: &str = "xmppcluster.dev/serving";
-/// Label of a pod that says whether it may be evicted, see [`crate::disruption`].
+/// Label of a pod that says whether it may be evicted, see [`crate::plan::disruption`].
 pub const DISRUPTION: &str = "xmppcluster.dev/disruption";
 /// Value of [`DISRUPTION`]: the other members can rely on this one.
 pub const BUDGETED: &str = "budgeted";
@@ -56,7 +56,7 @@ pub const START_EMPTY: &str = "xmppcluster.dev/start-empty";
 /// Annotation of an `XmppCluster`: an administrator who accepts that a majority is lost for good writes here with which member the
 /// cluster goes on, see [`crate::backup::recovery`].
 pub const RECOVER: &str = "xmppcluster.dev/recover";
-/// Annotation of an `XmppCluster`: the owner writes the id of an [`Update`](crate::update::Update) here to let the operator make it.
+/// Annotation of an `XmppCluster`: the owner writes the id of an [`Update`](crate::plan::update::Update) here to let the operator make it.
 pub const UPDATE: &str = "xmppcluster.dev/update";
 /// Annotation of an `XmppCluster`: the operator notes here the id of the cluster that it has started. A resource that comes back without
 /// its data, as from a backup of manifests alone, thus does not start empty in silence.

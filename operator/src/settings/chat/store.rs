@@ -4,14 +4,14 @@
 
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
-use crate::backup::Told;
-use crate::names::{Names, REPLACE};
-use crate::view::View;
+use crate::members::view::View;
+use crate::model::Verdict;
+use crate::model::names::{Names, REPLACE};
 
 /// *Pure.* The condition `StoreReady`, if a member has a store.
 #[must_use]
-pub fn store_condition(names: &Names, view: &View) -> Option<Told> {
-    let told = |holds, reason: &str, message| Told {
+pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
+    let told = |holds, reason: &str, message| Verdict {
         kind: "StoreReady",
         holds: Some(holds),
         reason: reason.to_owned(),

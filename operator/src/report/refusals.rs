@@ -9,9 +9,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use xmpp_node_api::status::{NodeStatus, RefusalReason, RefusalStatus};
 
-use crate::cluster::Cluster;
 use crate::crd::BridgeSpec;
 use crate::keyring::secret_name;
+use crate::model::cluster::Cluster;
 
 /// Time for which a refusal counts: longer than any bridge waits between two attempts.
 pub const RECENT: Duration = Duration::from_secs(900);

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Request, Secret, WebAccount, WebRole};
 use xmpp_web::passwords::{check_name, check_password};
 
-use crate::cluster::Cluster;
-use crate::domains::Fault;
 use crate::keyring::Secrets;
+use crate::model::cluster::Cluster;
+use crate::settings::domains::Fault;
 
 /// The maximum number of accounts in a cluster.
 const MAX_ACCOUNTS: usize = 100;

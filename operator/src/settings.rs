@@ -1,0 +1,12 @@
+//! Compares the settings in the replicated state with the spec, and lists the requests that bring
+//! them in line. Pure: [`crate::reconcile`] sends the requests.
+
+pub mod bridges;
+pub mod chat;
+pub mod domains;
+pub mod erasure;
+pub(crate) mod federation;
+pub mod limits;
+pub mod timeline;
+pub mod users;
+pub(crate) mod web;
