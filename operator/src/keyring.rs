@@ -381,4 +381,4 @@ pub use self::given::{
     wanted_secret,
 };
 pub use self::secrets::Secrets;
-pub use self::users::{WantedUsers, record_secret, user_record, wanted_users};
+pub use self::users::{WantedUsers, needs_user_record, record_secret, user_record, wanted_users};

@@ -2,9 +2,11 @@
 
 pub mod cluster;
 mod condition;
+pub mod grace;
 pub mod names;
 pub mod release;
 mod step;
+pub mod users;
 
 use xmpp_node_api::admin::Survivors;
 use xmpp_node_client::text::loss;

@@ -82,6 +82,7 @@ mod tests;
 mod timeline;
 mod trust;
 mod turns;
+mod unused;
 mod users;
 mod volumes;
 mod web;

@@ -303,10 +303,10 @@ fn the_record_of_users_is_read_as_it_was_written() {
         "juliet",
         &xmpp_node_api::admin::Secret::new("one".to_owned()),
     );
-    let entry = crate::settings::users::Entry {
+    let entry = crate::model::users::Entry {
         keyed_hash: Some(keyed_hash),
         made: true,
-        ..crate::settings::users::Entry::default()
+        ..crate::model::users::Entry::default()
     };
     record.users.insert("juliet".to_owned(), entry);
     store(&mut secrets, vec![record_secret(&cluster, &record)]);

@@ -21,7 +21,7 @@ use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 use super::{Data, KeyError, Secrets, secret, text};
 use crate::crd::UserSource;
 use crate::model::cluster::Cluster;
-use crate::settings::users::{Entry, Record};
+use crate::model::users::{Entry, Record, Removal};
 
 /// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member some milliseconds.
 const MOST_USERS: usize = 1000;
@@ -148,6 +148,14 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
              operator created earlier are no longer removed automatically"
         )
     })
+}
+
+/// Whether the spec names a Secret of users, or the record still has users that are not removed.
+#[must_use]
+pub fn needs_user_record(cluster: &Cluster, secrets: &Secrets) -> bool {
+    let is_open = |it: &Entry| it.removal != Some(Removal::Done);
+    cluster.spec.manages_users()
+        || user_record(cluster, secrets).is_ok_and(|it| it.users.values().any(is_open))
 }
 
 const KEY: &str = "key";

@@ -7,11 +7,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::conflicts::stands_back;
-use super::retention::bridge_of;
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::{Object, is_applied};
+use crate::api::is_applied;
 use crate::model::Conflict;
-use crate::model::cluster::Cluster;
 use crate::plan::update;
 
 /// The objects after this step.
@@ -98,92 +96,5 @@ impl Reconciler {
             }
         }
         Ok(())
-    }
-
-    /// *Writes.* Deletes what the resource no longer asks for.
-    pub(super) async fn delete_unneeded(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        wanted: &[Value],
-    ) -> Result<()> {
-        let namespace = &ctx.cluster.names.namespace;
-        for ((kind, name), object) in &ctx.observed.objects {
-            let is_wanted = || {
-                let mut wanted = wanted.iter();
-                wanted.any(|one| one["kind"] == **kind && one["metadata"]["name"] == **name)
-            };
-            let lasts = object.0["metadata"]["deletionTimestamp"].is_null();
-            if lasts && is_unneeded(ctx.cluster, object, is_wanted) {
-                self.access
-                    .delete(kind, namespace, name, object.uid())
-                    .await?;
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Whether the resource no longer asks for an object that the operator made for it: a Service for bridges outside, the record of users,
-/// the certificate for backups, keys for clients, or the generated Secret of a bridge. An object that only bears the cluster's labels is somebody else's:
-/// `kubectl expose` copies them from a pod.
-fn is_unneeded(cluster: &Cluster, object: &Object, is_wanted: impl Fn() -> bool) -> bool {
-    let meta = &object.0["metadata"];
-    match object.0["kind"].as_str() {
-        Some("Service") => {
-            let mut owners = meta["ownerReferences"].as_array().into_iter().flatten();
-            owners.any(|owner| owner["uid"] == *cluster.uid) && !is_wanted()
-        }
-        Some("Secret") if object.name() == cluster.names.user_record() => {
-            !cluster.spec.manages_users()
-        }
-        Some("Secret") if object.name() == cluster.names.backup_certificate() => {
-            !cluster.spec.uses_backups()
-        }
-        Some("Secret") if object.name() == cluster.names.client_keys() => {
-            cluster.spec.token().is_none() && cluster.spec.relays().is_empty()
-        }
-        Some("Secret") => bridge_of(cluster, object).is_some_and(|bridge| {
-            let mut bridges = cluster.spec.bridges.iter();
-            !bridges.any(|spec| spec.name == bridge && spec.secret_ref.is_none())
-        }),
-        _ => false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::build::tests::cluster;
-    use crate::model::names::BRIDGE;
-    use serde_json::json;
-
-    #[test]
-    fn only_what_belongs_to_the_resource_is_deleted() {
-        let cluster = cluster("small");
-        let object = |kind: &str, name: &str, owner: &str| {
-            let labels = json!({ "app.kubernetes.io/instance": "xmpp", BRIDGE: "gone" });
-            Object(json!({ "kind": kind, "metadata": {
-                "name": name, "labels": labels, "ownerReferences": [{ "uid": owner }],
-            } }))
-        };
-        let uid = cluster.uid.as_str();
-        for (kind, name, owner, unneeded) in [
-            ("Service", "xmpp-0-outside", uid, true),
-            ("Service", "debug", "a pod", false),
-            ("Secret", "xmpp-bridge-gone", "", true),
-            ("Secret", "copy", "", false),
-            ("Secret", "xmpp-user-record", "", true),
-            ("Secret", "xmpp-internal-ca", "", false),
-            ("ConfigMap", "mine", "", false),
-        ] {
-            let object = object(kind, name, owner);
-            let found = is_unneeded(&cluster, &object, || false);
-            assert_eq!(found, unneeded, "{name}");
-        }
-        assert!(!is_unneeded(
-            &cluster,
-            &object("Service", "xmpp", uid),
-            || true
-        ));
     }
 }

@@ -14,9 +14,10 @@ use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::{ApiError, NewEvent};
 use crate::keyring::{self, WantedUsers};
 use crate::model::cluster::Cluster;
+use crate::model::users::{Entry, Record, Removal};
 use crate::report::UsersState;
 use crate::settings::erasure::{DISABLING_LEVEL, Policy};
-use crate::settings::users::{Change, Entry, Held, Record, Removal, changes};
+use crate::settings::users::{Change, Held, changes};
 
 /// The state of the cluster's users after this step.
 #[derive(Default)]

@@ -7,14 +7,13 @@ use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 
 use crate::crd::XmppClusterSpec;
 use crate::model::Verdict;
+use crate::model::grace::{DEFAULT_GRACE_SECONDS, Grace};
 use crate::model::names::Names;
 
 /// The level of a cluster from which it has grace periods.
 pub const LEVEL: u16 = 6;
 /// The level of a cluster from which it can disable users.
 pub const DISABLING_LEVEL: u16 = 5;
-/// The default grace period, seven days, in seconds.
-pub const DEFAULT_GRACE_SECONDS: u64 = 7 * 86_400;
 /// The type of the condition.
 pub const CONDITION: &str = "ErasurePending";
 /// The maximum number of targets that the condition names.
@@ -44,11 +43,9 @@ impl Policy {
     /// The policy of a spec at this level.
     #[must_use]
     pub fn new(spec: &XmppClusterSpec, level: u16) -> Self {
-        let asked = spec.erasure_grace_period_seconds;
-        let asked = asked.and_then(|it| u64::try_from(it).ok());
         Self {
             level,
-            grace_seconds: asked.unwrap_or(DEFAULT_GRACE_SECONDS),
+            grace_seconds: Grace::of(spec).seconds,
         }
     }
 

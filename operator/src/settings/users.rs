@@ -11,55 +11,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ring::hmac;
-use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
 
+use crate::model::users::{Entry, Record, Removal};
 use crate::settings::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
 /// Most users that one reconciliation changes. Each costs a member some milliseconds, and other clusters wait for the end of the reconciliation.
 pub const AT_ONCE: usize = 50;
 /// The maximum number of erased users that the record remembers.
 const REMOVALS: usize = 2000;
-
-/// The operator's record of users.
-#[derive(Clone, Debug)]
-pub struct Record {
-    /// Key of the keyed hashes.
-    pub key: hmac::Key,
-    /// Users by name.
-    pub users: BTreeMap<String, Entry>,
-}
-
-/// The record of one user.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Entry {
-    /// Keyed hash of the password that the operator set last; `None` before that.
-    #[serde(default, rename = "print", skip_serializing_if = "Option::is_none")]
-    pub keyed_hash: Option<String>,
-    /// The operator created the user, and has not begun to remove it.
-    pub made: bool,
-    /// How far the removal of a user is that the operator created and that has left the Secret.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub removal: Option<Removal>,
-    /// The operator has disabled the user, so it enables the user again.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub disabled: bool,
-    /// The state has gone back in time since the user was removed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub restored: bool,
-}
-
-/// The stages of a removal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Removal {
-    /// The user may still be in service.
-    Due,
-    /// The user is locked out, and its erasure waits for the level.
-    HeldBack,
-    /// The erasure is pending or complete.
-    Done,
-}
 
 /// The users of a cluster.
 #[derive(Clone, Debug, Default)]
@@ -248,49 +208,6 @@ fn put_user(name: &str, password: Secret) -> Request {
         name: name.to_owned(),
         password,
         replace: true,
-    }
-}
-
-impl Entry {
-    fn at(self, stage: Removal) -> Self {
-        Self {
-            made: false,
-            removal: Some(stage),
-            ..self
-        }
-    }
-}
-
-impl Record {
-    /// Notes that the state has gone back in time: no password is known, and removed users may be there again.
-    pub fn rewind(&mut self) {
-        for entry in self.users.values_mut() {
-            entry.keyed_hash = None;
-            entry.restored = entry.removal.is_some();
-            entry.removal = entry.removal.map(|_| Removal::Due);
-        }
-    }
-
-    /// The users whose erasure waits for the level.
-    pub fn held_back(&self) -> impl Iterator<Item = ErasureTarget> {
-        let all = self.users.iter();
-        all.filter(|(_, entry)| entry.removal == Some(Removal::HeldBack))
-            .map(|(name, _)| ErasureTarget::User { name: name.clone() })
-    }
-
-    /// The keyed hash of a user's password, 64 hexadecimal digits.
-    #[must_use]
-    pub fn keyed_hash(&self, name: &str, password: &Secret) -> String {
-        let mut context = hmac::Context::with_key(&self.key);
-        context.update(name.as_bytes());
-        // A separator that no name contains: no two pairs of name and password have the same input.
-        context.update(&[0]);
-        context.update(password.expose().as_bytes());
-        let tag = context.sign();
-        tag.as_ref()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect()
     }
 }
 

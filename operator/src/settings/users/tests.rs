@@ -1,5 +1,7 @@
 //! Users over several reconciliations.
 
+use ring::hmac;
+
 use super::*;
 
 fn record() -> Record {
