@@ -24,11 +24,12 @@ mod events;
 mod pods;
 mod rights;
 
-pub use self::drift::{Path, covers, difference, hash, quantity};
+pub use self::drift::{Path, covers, difference, hash};
 pub use self::error::ApiError;
 use self::error::failed;
 pub use self::events::{NewEvent, SeenEvent, seen_event};
 pub use self::rights::{KINDS, OWN_RIGHTS, RIGHTS, Right};
+pub use crate::model::quantity;
 
 /// Annotation of an object: its hash when it was applied last. It changes when a field is removed, which a comparison of the remaining
 /// fields would miss.

@@ -12,6 +12,7 @@ mod pods;
 mod proxy;
 mod services;
 mod template;
+pub mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,8 @@
 //!
 //! Begin with [`reconcile`]: its table lists the steps from the manifest to running members, in their order, and the module of each.
 //!
-//! A module uses only those above it in this table.
+//! A module uses only those above it in this table, except that [`crd`] uses the names, quantities
+//! and releases of [`model`]. A test enforces this.
 //!
 //! | Module | Contains |
 //! |---|---|
@@ -12,7 +13,7 @@
 //! | [`keyring`] | *pure*: the Secrets that the operator generates, and those that it is given |
 //! | [`build`] | *pure*: the Kubernetes objects that there should be |
 //! | [`observe`], [`members`] | *reads*: the cluster's objects; the state of its members |
-//! | [`plan`] | *pure*: the next step for members, updates, evictions and volumes |
+//! | [`plan`] | *pure*: the next step for members, updates and evictions |
 //! | [`settings`] | *pure*: the requests that bring users, domains, chat and more to the spec |
 //! | [`backup`] | backups on a schedule, restores, and the recovery from the last member |
 //! | [`report`] | *pure*, but for DNS lookups: what is wrong, as status and events |
@@ -32,6 +33,8 @@ pub mod controller;
 )]
 pub mod crd;
 pub mod keyring;
+#[cfg(test)]
+mod layers;
 pub mod lease;
 pub mod members;
 pub mod metrics;

@@ -1,9 +1,11 @@
 //! The values that the steps of a reconciliation hand to each other. This module imports none of the steps.
 
+mod address;
 pub mod cluster;
 mod condition;
 pub mod grace;
 pub mod names;
+mod quantity;
 pub mod release;
 mod step;
 pub mod users;
@@ -11,7 +13,10 @@ pub mod users;
 use xmpp_node_api::admin::Survivors;
 use xmpp_node_client::text::loss;
 
+pub use self::address::ExternalAddress;
+pub(crate) use self::address::network;
 pub use self::condition::Verdict;
+pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};
 
 /// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.

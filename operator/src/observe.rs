@@ -15,10 +15,10 @@ use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
 use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate};
 use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
+use crate::model::ExternalAddress;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::CONTAINER;
-use crate::report::dns::ExternalAddress;
 
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
 const RECENT: Duration = Duration::from_secs(900);

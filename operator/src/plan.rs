@@ -286,6 +286,5 @@ mod stores;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod update;
-pub mod volumes;
 
 pub use self::divergence::state_differs;

@@ -14,11 +14,12 @@ use crate::crd::status::{
 };
 use crate::keyring;
 use crate::members::view::{Group, Pod, View};
+use crate::model::ExternalAddress;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::{Conflict, Plan};
 use crate::plan::update::{Update, Waits};
-use crate::report::dns::{DnsFinding, ExternalAddress};
+use crate::report::dns::DnsFinding;
 use crate::report::refusals::Refused;
 
 /// The conditions that `Ready` needs, if the spec asks for what they are about.

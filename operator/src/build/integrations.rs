@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::services::zone_lines;
 use crate::crd::{HttpRouteSpec, IngressSpec, WebSocketSpec};
+use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
-use crate::report::dns::ExternalAddress;
 
 /// Paths that browsers ask for: the stream by WebSocket and by BOSH, and where it is (XEP-0156).
 const PATHS: [&str; 4] = [

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::crd::RemoteAddressSpec;
 use crate::model::cluster::Cluster;
 use crate::model::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
-use crate::settings::federation::network;
+use crate::model::network;
 
 /// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere: OpenShift's listen on 5353, Gardener's on 8053.
 const DNS_PORTS: [u16; 3] = [53, 5353, 8053];

@@ -104,7 +104,7 @@ pub(super) fn stateful_set(
 }
 
 fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
-    let asked = || crate::plan::volumes::template(&cluster.spec, &[]);
+    let asked = || crate::build::volumes::template(&cluster.spec, &[]);
     let ClaimTemplate { size, class } = inputs.claims.clone().unwrap_or_else(asked);
     let mut claim = json!({
         "apiVersion": "v1",

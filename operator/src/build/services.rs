@@ -5,11 +5,11 @@ use serde_json::{Value, json};
 use xmpp_node_api::status::FederationPort;
 
 use crate::crd::Expose;
+use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
     ADMIN_PORT, METRICS_PORT, PEER_PORT, SERVER_PORTS, SERVING, WEB_SOCKET_PORT_NAME,
 };
-use crate::report::dns::ExternalAddress;
 
 /// The governing Service, which gives each pod a DNS name. It includes pods that are not ready, since members must find each other to
 /// become ready.

@@ -6,7 +6,7 @@
 use xmpp_core::modules::sizing::Size;
 
 use super::XmppClusterSpec;
-use crate::api::quantity;
+use crate::model::quantity;
 
 const DEFAULT_LIMIT: &str = "1Gi";
 

@@ -348,7 +348,7 @@ pub(super) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
 
 /// The spec with the size that the volumes really have.
 fn with_volumes(ctx: &ReconcileContext<'_>) -> XmppClusterSpec {
-    crate::plan::volumes::with_real_size(&ctx.cluster.spec, &ctx.observed.claims)
+    crate::build::volumes::with_real_size(&ctx.cluster.spec, &ctx.observed.claims)
 }
 
 fn record(ctx: &ReconcileContext<'_>) -> Record {

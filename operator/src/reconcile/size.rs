@@ -7,7 +7,7 @@ use xmpp_node_api::status::NodeStatus;
 use super::domains::{level, refusal, refused};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{NewEvent, quantity};
-use crate::plan::volumes;
+use crate::build::volumes;
 use crate::settings::domains::Fault;
 use crate::settings::limits;
 

@@ -5,14 +5,14 @@ use serde_json::Value;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, quantity};
 use crate::build::ClaimTemplate;
+pub(super) use crate::build::volumes::VolumeFault;
+use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
 use crate::keyring;
 use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::REPLACE;
 use crate::observe::Observed;
-pub(super) use crate::plan::volumes::VolumeFault;
-use crate::plan::volumes::{self, Wanted, capacity, class, is_blank, request};
 
 /// Annotation of the StatefulSet: the size and class of claims with which it was created. A webhook that changes them would otherwise
 /// have it created again and again.

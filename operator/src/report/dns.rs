@@ -5,7 +5,7 @@
 //!
 //! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together may take [`LOOKUP_TIMEOUT`].
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use hickory_resolver::TokioResolver;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use crate::build::zone_lines;
 use crate::crd::Expose;
+use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 use crate::model::names::COMPONENT_PORT_NAME;
 
@@ -22,42 +23,6 @@ use crate::model::names::COMPONENT_PORT_NAME;
 const MOST_TARGETS: usize = 16;
 /// Time for all queries together.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The address at which bridges outside the Kubernetes network reach a member.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExternalAddress {
-    /// The member's pod.
-    pub pod: String,
-    /// DNS name or IP address.
-    pub host: String,
-    /// External ports, by the name of the Service's port.
-    pub ports: Vec<(String, u16)>,
-}
-
-impl ExternalAddress {
-    /// The external port for a port of the Service.
-    #[must_use]
-    pub fn port(&self, name: &str) -> Option<u16> {
-        let found = self.ports.iter().find(|(known, _)| known == name);
-        found.map(|(_, number)| *number)
-    }
-
-    /// The external port for bridges.
-    #[must_use]
-    pub fn component(&self) -> Option<u16> {
-        self.port(COMPONENT_PORT_NAME)
-    }
-
-    /// Host and port as a bridge takes them, with an IPv6 address in brackets.
-    #[must_use]
-    pub fn server(&self) -> Option<String> {
-        let port = self.component()?;
-        Some(match self.host.parse() {
-            Ok(ip) => SocketAddr::new(ip, port).to_string(),
-            Err(_) => format!("{}:{port}", self.host),
-        })
-    }
-}
 
 /// The result of [`compare`], as the condition `DnsPublished` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]

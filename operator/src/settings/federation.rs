@@ -1,7 +1,5 @@
 //! Turns `spec.federation` into the settings of the cluster, and judges what the members report. Pure.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-
 use xmpp_core::jid::Jid;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
@@ -12,6 +10,7 @@ use xmpp_node_api::status::NodeStatus;
 use crate::crd::{Expose, FederatedDomain, FederationModeKind};
 use crate::keyring::{Secrets, read_ca};
 use crate::model::cluster::Cluster;
+use crate::model::network;
 use crate::settings::domains::Fault;
 
 /// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves the one in `held`.
@@ -89,28 +88,6 @@ fn policy(domain: FederatedDomain) -> FederationPolicy {
 /// A remote domain as members store it, which is with Unicode labels. Otherwise the settings would never equal the spec.
 pub(crate) fn remote(name: &str) -> String {
     Jid::parse(name).map_or_else(|_| name.to_owned(), |it| it.domain().to_owned())
-}
-
-/// A network in canonical form, which members and the API server accept.
-pub(crate) fn network(text: &str) -> Option<String> {
-    let (address, length) = text.split_once('/')?;
-    let length: u32 = length.parse().ok()?;
-    let first: IpAddr = match address.parse::<IpAddr>().ok()? {
-        IpAddr::V4(it) => {
-            let mask = u32::MAX
-                .checked_shl(32_u32.checked_sub(length)?)
-                .unwrap_or(0);
-            Ipv4Addr::from(it.to_bits() & mask).into()
-        }
-        IpAddr::V6(it) if it.to_ipv4_mapped().is_some() => return None,
-        IpAddr::V6(it) => {
-            let mask = u128::MAX
-                .checked_shl(128_u32.checked_sub(length)?)
-                .unwrap_or(0);
-            Ipv6Addr::from(it.to_bits() & mask).into()
-        }
-    };
-    Some(format!("{first}/{length}"))
 }
 
 /// Splits a change that was refused as a whole, so that one wrong name does not keep the rest, such as a stricter mode, from taking effect.
