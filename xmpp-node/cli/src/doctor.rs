@@ -87,7 +87,10 @@ impl DoctorCommand {
                 found.map_or((None, None), |(found, file)| (Some(file), Some(found)))
             }
         };
+
+        let names_records = self.domain.is_some() || self.srv.is_some() || !self.dns.is_empty();
         let mut scope = Scope {
+            is_pod_view: Platform::current() != Platform::Hosts && !names_records,
             srv: self.srv,
             members: self.member,
             dns: self.dns,

@@ -22,6 +22,9 @@ pub struct Facts {
     pub domain: Option<String>,
     /// Owner name of the bridges' SRV records, if it is not the default.
     pub srv: Option<String>,
+    /// The facts are from a member's pod, which cannot judge the access from outside Kubernetes:
+    /// it does not know whether the cluster is exposed, and its NetworkPolicy limits what it reaches.
+    pub is_pod_view: bool,
     /// The DNS servers with their answers.
     pub resolvers: Vec<Resolver>,
     /// The asked nodes, beginning with the one that the user named.

@@ -58,6 +58,8 @@ pub struct Scope {
     pub domain: Option<String>,
     /// Where bridges find the SRV records of components, if not below the domain.
     pub srv: Option<String>,
+    /// See [`Facts::is_pod_view`].
+    pub is_pod_view: bool,
     /// A node to ask first.
     pub node: Option<Endpoint>,
     /// Admin ports of further nodes.
@@ -92,6 +94,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
             .collect(),
         configuration: scope.configuration.clone(),
         srv: scope.srv.clone(),
+        is_pod_view: scope.is_pod_view,
         ..Facts::default()
     };
     progress("querying nodes");

@@ -29,6 +29,14 @@ fn object(owner: &str) -> String {
     format!("record {owner} SRV")
 }
 
+/// The DNS server, as the subject of a sentence.
+fn server(resolver: &Resolver) -> String {
+    match resolver.name.parse::<std::net::SocketAddr>() {
+        Ok(at) => format!("the DNS server {at}"),
+        Err(_) => "the system's DNS server".to_owned(),
+    }
+}
+
 /// Whether the nodes offer the service; `None` if no node answered.
 fn is_served(facts: &Facts, service: Service) -> Option<bool> {
     let mut known = facts
@@ -66,10 +74,7 @@ fn unanswered(resolver: &Resolver) -> Option<Finding> {
         return None;
     }
     let name = &resolver.name;
-    let what = match name.parse::<std::net::SocketAddr>() {
-        Ok(at) => format!("the DNS server {at} does not answer"),
-        Err(_) => "the system's DNS server does not answer".to_owned(),
-    };
+    let what = format!("{} does not answer", server(resolver));
     let finding = Finding::new(
         Code::DnsUnanswered,
         Severity::Fault,
@@ -120,12 +125,20 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
         return Vec::new();
     }
     let Some((wrong, _)) = misspelt.first() else {
-        let what = format!("No DNS A or AAAA records for {right}: it has no SRV record");
-        let severity = severity(facts, service);
+        let (severity, what) = if facts.is_pod_view {
+            let users = service.shown();
+            let what =
+                format!("{right} has no SRV record, which only {users} outside Kubernetes need");
+            (Severity::Notice, what)
+        } else {
+            // Bridges log these words, so administrators search for them.
+            let what = format!("No DNS A or AAAA records for {right}: it has no SRV record");
+            (severity(facts, service), what)
+        };
         let finding = Finding::new(Code::SrvMissing, severity, object(&right), what)
             .seen(format!(
                 "{} returned no record for that name",
-                resolver.name
+                server(resolver)
             ))
             .mended_by(zone::wanted(facts, service));
         return vec![finding];

@@ -100,6 +100,14 @@ fn opened(facts: &Facts, port: &Port) -> Fix {
     ))
 }
 
+/// Whether the doctor runs in a pod that may have no route to this port.
+fn is_beyond_pod(facts: &Facts, port: &Port) -> bool {
+    let own = facts.statuses().next();
+    facts.is_pod_view
+        && port.service != Service::Peer
+        && own.is_some_and(|it| !port.of.contains(&it.name))
+}
+
 fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
     let at = port.address;
     let shown = port.service.shown();
@@ -117,6 +125,16 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
     };
     match &port.reach {
         Reach::Served { .. } => None,
+        Reach::Closed(reason) if is_beyond_pod(facts, port) => {
+            let what = format!(
+                "the port for {shown} on {of} is unreachable from this pod, whose NetworkPolicy may \
+                 block the test"
+            );
+            let finding = Finding::new(Code::PortUnreachable, Severity::Notice, object, what);
+            let domain = facts.domain.as_deref().unwrap_or_default();
+            let fix = format!("run `xmpp doctor --domain {domain}` outside Kubernetes");
+            Some(finding.seen(format!("{at}: {reason}")).mended_by(fix))
+        }
         Reach::Closed(reason) => {
             let what = format!("the port for {shown} on {of} is unreachable from this machine");
             let finding = Finding::new(Code::PortUnreachable, severity, object, what);

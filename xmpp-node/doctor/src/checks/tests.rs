@@ -3,6 +3,7 @@
 
 mod advice;
 mod health;
+mod pod;
 
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, BuildStatus, DiskStatus, LevelStatus, MemberRole, NodeId,
