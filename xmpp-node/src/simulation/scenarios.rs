@@ -139,6 +139,33 @@ fn a_leader_that_returns_from_a_short_cut_ends_no_stream_of_another_node() {
 }
 
 #[test]
+fn a_leader_that_hears_one_follower_again_before_the_other_ends_no_stream() {
+    let mut trial = near();
+    for time in [350, 400, 450, 500, 550] {
+        let leader = trial.leader();
+        let block = |trial: &Trial, distance: usize, blocked: bool| {
+            let World { hosts, network, .. } = &trial.world;
+            let (from, to) = (&hosts[(leader + distance) % 3], &hosts[leader]);
+            network.way(from.address, to.address, |way| way.blocked = blocked);
+        };
+
+        block(&trial, 1, true);
+        block(&trial, 2, true);
+        trial.pass(time);
+        block(&trial, 1, false);
+
+        // The general rules excuse a follower that has no good way to the leader.
+        for elapsed in 0..2000 {
+            block(&trial, 2, elapsed < 50);
+            trial.pass(1);
+            let liveness = trial.world.liveness.as_ref().expect("it is watched");
+            assert_eq!(liveness.clients(), 3, "after a cut of {time} ms");
+        }
+    }
+    trial.finish();
+}
+
+#[test]
 fn a_leader_that_returns_from_a_long_cut_ends_no_stream_of_another_node() {
     let mut trial = near();
     trial.cause(CUT, trial.leader(), 9000);

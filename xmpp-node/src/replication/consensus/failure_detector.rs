@@ -1,8 +1,9 @@
 //! Which members the leader takes for gone, so that their sessions wait for other streams.
 //!
-//! That ends all streams of the member, so the leader's own view is not enough: the fault may be the leader's, or that of
-//! one link. It asks the other members, and waits as long as one of them still hears the member. After the grace it waits
-//! no longer, since a member that was without its leader for so long closes its streams by itself.
+//! That ends all streams of the member, so the leader's own view is not enough: the fault may be
+//! the leader's, or that of one link. It asks the other members, and waits until a majority has
+//! answered and none of them still hears the member. After the grace it waits no longer, since a
+//! member that was without its leader for so long closes its streams by itself.
 //!
 //! Bounds: one entry for each member.
 
@@ -62,16 +63,22 @@ impl FailureDetector {
         if self.lost.get(&node).is_some_and(|it| it.elapsed() >= grace) {
             return true;
         }
+
         let members = consensus.members().into_iter();
         let others = members.filter(|(id, _)| *id != node && consensus.hears(*id));
         let answers = join_all(others.map(async |(id, _)| {
             let link = consensus.peers.link(id)?;
             let question = vec![rpc::encode(&node)];
-            // Releases up to 0.2.0 do not know the question, and give no answer.
             let answer = link.request(rpc::HEARS, question, TIMEOUT).await.ok()?;
-            rpc::decode::<bool>("whether it hears", &answer).ok()
+            // Releases up to 0.2.0 do not know the question, and their answer is empty.
+            let hears = rpc::decode("whether it hears", &answer).unwrap_or(false);
+            Some((id, hears))
         }));
-        !answers.await.contains(&Some(true))
+        let answers: HashMap<u64, bool> = answers.await.into_iter().flatten().collect();
+
+        // A leader that is cut off gets no answers, and may have its quorum back a moment later.
+        let has_answered = |id| id == consensus.local.id || answers.contains_key(&id);
+        consensus.is_quorum(has_answered) && answers.values().all(|hears| !hears)
     }
 }
 
