@@ -314,7 +314,8 @@ impl Faults {
         for host in 0..world.hosts.len() {
             world.hosts[host].frozen = None;
             world.hosts[host].disk_stalls = 0;
-            if !world.hosts[host].is_up() {
+            if !world.hosts[host].stays_up() {
+                world.hosts[host].kill();
                 world.start(host);
             }
         }

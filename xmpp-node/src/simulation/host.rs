@@ -119,6 +119,12 @@ impl Host {
         self.running.is_some()
     }
 
+    /// Whether the process runs, and was not asked to end.
+    pub(super) fn stays_up(&self) -> bool {
+        let stays = |running: &Running| !running.stop.is_cancelled();
+        self.running.as_ref().is_some_and(stays)
+    }
+
     /// `host:port` for other nodes.
     pub(super) fn peer(&self) -> SocketAddr {
         SocketAddr::new(self.address, PORT)
@@ -160,8 +166,7 @@ impl Host {
 
     /// Whether nothing is wrong with the machine itself, and its node is a voter that is meant to run.
     pub(super) fn is_sound(&self, now: u64) -> bool {
-        let stays = |running: &Running| !running.stop.is_cancelled();
-        self.running.as_ref().is_some_and(stays)
+        self.stays_up()
             && self.node().is_some_and(|node| node.consensus.votes())
             && self.disk_stalls.max(self.excused) <= now
     }
