@@ -7,7 +7,7 @@
 //!
 //! Many clients are idle for most of their time, so an idle stream must need little memory. The future of a task lives
 //! as long as its stream, and has room for the largest of its steps. What is large is therefore in boxes, and the TLS
-//! handshake is a task of its own, see [`crate::ports::listener`].
+//! handshake is a task of its own, see [`crate::ports::listener`]. Buffers exist only while they have content.
 //!
 //! | Kept for a stream | Bound |
 //! |---|---|
@@ -25,6 +25,7 @@ mod delivery;
 mod ending;
 mod fan_out;
 mod flood;
+mod incoming;
 mod invitations;
 mod lost;
 mod machine;
@@ -43,7 +44,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf, split};
+use tokio::io::{AsyncRead, AsyncWrite, ReadHalf, WriteHalf, split};
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
@@ -74,6 +75,7 @@ pub(crate) use ending::close;
 pub(crate) use fan_out::Turn;
 pub use fan_out::Turns;
 pub(crate) use flood::Flood;
+pub(crate) use incoming::receive;
 use machine::Machine;
 pub(crate) use outgoing::Outgoing;
 pub(crate) use pacing::pace;
@@ -83,10 +85,6 @@ use session::ServedSession;
 pub use starttls::starttls;
 pub(crate) use window::Window;
 
-/// Room for one read from a peer that sends much.
-const READ_BYTES: usize = 16 * 1024;
-/// Room for one read from a peer that sends little. An idle stream keeps it.
-const FEW_BYTES: usize = 1024;
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
@@ -205,7 +203,6 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             session,
             start,
             pending,
-            room,
             drain_by,
             ..
         } = &mut *connection;
@@ -213,11 +210,10 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         let is_watched = session.is_watched() && !welcome.has_changed().unwrap_or(false);
         let mut answer = None;
         let heard = tokio::select! {
-            read = reader.read_buf(framer.buffer()), if reading => match read {
+            read = receive(&mut reader, framer), if reading => match read {
                 Ok(0) | Err(_) => break,
                 Ok(bytes) => {
                     trace::passed(Step::Read, framer.buffer().rchunks(bytes).next());
-                    *room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
                     true
                 }
             },
@@ -314,8 +310,6 @@ struct Connection {
     pending: Pending,
     /// When the peer's certificate expires.
     expires: Option<Instant>,
-    /// Room for the next read, bytes.
-    room: usize,
     /// The peer has proved who it is.
     authenticated: bool,
     machine: Machine,
@@ -384,7 +378,6 @@ impl Connection {
             certificate: None,
             pending: Pending::default(),
             expires: None,
-            room: FEW_BYTES,
             authenticated: false,
         }
     }
@@ -398,7 +391,6 @@ impl Connection {
                 return false;
             }
             if is_exhausted {
-                self.framer.buffer().reserve(self.room);
                 return true;
             }
         }

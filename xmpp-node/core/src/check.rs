@@ -130,6 +130,14 @@ impl Checker {
         self.take_outline();
     }
 
+    /// Frees the memory that only unusual elements need.
+    pub(crate) fn shrink(&mut self) {
+        const USUAL: usize = 8;
+        self.open.shrink_to(USUAL);
+        self.attributes.shrink_to(USUAL);
+        self.scope.shrink_to(USUAL);
+    }
+
     /// The outline of the element that was just completed.
     pub(crate) fn take_outline(&mut self) -> Outline {
         self.stanza_id = None;

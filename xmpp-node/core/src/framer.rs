@@ -153,6 +153,14 @@ impl Framer {
         self.buffer.is_empty()
     }
 
+    /// Frees the memory that earlier frames have needed, unless a further one has begun.
+    pub fn release(&mut self) {
+        if self.buffer.is_empty() {
+            self.buffer = BytesMut::new();
+            self.checker.shrink();
+        }
+    }
+
     /// Expects a new header, because the stream restarts (RFC 6120, 4.3.3). Bytes that have arrived
     /// already are kept. White space before the header is dropped, as some clients end every line.
     pub fn reset(&mut self) {

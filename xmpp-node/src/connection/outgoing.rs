@@ -9,7 +9,7 @@ use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 use crate::observability::trace::{self, Step};
 
-/// The write buffer. Those who fill it see to its bounds.
+/// The write buffer. Those who fill it see to its bounds. It has no memory once it is written.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     /// Bytes that the socket has not taken yet.
@@ -51,10 +51,31 @@ impl Outgoing {
         trace::passed(Step::Written, [&self.bytes]);
         let written = writer.write_buf(&mut self.bytes).await?;
         self.taken += written as u64;
+        if self.bytes.is_empty() {
+            // The allocator hands this memory to the next stream while it is still in the cache.
+            self.bytes = BytesMut::new();
+        }
+
         match written {
             0 => Err(io::ErrorKind::WriteZero.into()),
             // Mostly the socket has taken everything, and the caller need not come back.
             _ => Ok(self.bytes.is_empty() && poll!(pin!(writer.flush()))?.is_ready()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_written_buffer_has_no_memory() -> io::Result<()> {
+        let (mut out, mut socket) = (Outgoing::default(), Vec::new());
+        out.bytes.resize(100_000, b' ');
+
+        assert!(out.put(&mut socket).await?);
+        assert_eq!((socket.len(), out.position()), (100_000, 100_000));
+        assert!(!out.bytes.try_reclaim(1));
+        Ok(())
     }
 }

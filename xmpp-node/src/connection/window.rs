@@ -13,6 +13,9 @@ use super::StreamLimits;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::meter::Permits;
 
+/// The groups for which an empty window keeps memory.
+const KEPT_GROUPS: usize = 4;
+
 /// Counts of one session, over its life.
 #[derive(Debug)]
 pub(crate) struct Window {
@@ -65,6 +68,9 @@ impl Window {
         while let Some(group) = self.groups.pop_front_if(|group| group.upto <= accepted) {
             self.bytes -= group.bytes;
             observe(group.submitted.elapsed());
+        }
+        if self.groups.is_empty() {
+            self.groups.shrink_to(KEPT_GROUPS);
         }
         news
     }

@@ -25,7 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, split};
+use tokio::io::{AsyncRead, AsyncWrite, split};
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::debug;
 use xmpp_core::error::{StreamCondition, StreamError};
@@ -45,9 +45,6 @@ use crate::runtime::admission::Unauthenticated;
 
 /// Prosody and ejabberd pass on stanzas of this size. One that exceeds `limits.max_stanza_bytes` is read, and bounced.
 const READ_STANZA_BYTES: usize = 512 << 10;
-/// Room for one read from a peer that sends much, and from one that sends little.
-const READ_BYTES: usize = 16 << 10;
-const FEW_BYTES: usize = 1024;
 /// The task stops reading from a peer that leaves this many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 << 10;
 /// A stream without a stanza is closed after this time. Prosody never closes one itself.
@@ -145,15 +142,12 @@ impl Stream {
         let mut policy = context.applied.federation_changes();
         welcome.mark_changed();
         self.peer.prepare().await;
-        let (mut room, mut flushed, mut is_broken) = (FEW_BYTES, true, false);
+        let (mut flushed, mut is_broken) = (true, false);
         let mut alarm = std::pin::pin!(sleep_until(self.ends_at));
         loop {
             let reading = self.advance();
             if self.machine.has_ended() {
                 return;
-            }
-            if reading {
-                self.framer.buffer().reserve(room);
             }
             // A peer may send its stanzas and close its socket at once. Its input is still read.
             if is_broken {
@@ -167,12 +161,9 @@ impl Stream {
             }
             let (has_pending, slot) = (self.intake.has_pending(), self.intake.slot());
             tokio::select! {
-                read = reader.read_buf(self.framer.buffer()), if reading => match read {
+                read = connection::receive(reader, &mut self.framer), if reading => match read {
                     Ok(0) | Err(_) => self.input(Input::Abort(None)),
-                    Ok(bytes) => {
-                        room = if bytes < FEW_BYTES { FEW_BYTES } else { READ_BYTES };
-                        self.wait_for_turn().await;
-                    }
+                    Ok(_) => self.wait_for_turn().await,
                 },
                 done = self.out.put(writer), if writing => match done {
                     Ok(all) => flushed = all,

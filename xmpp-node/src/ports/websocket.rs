@@ -12,6 +12,8 @@
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
 
 mod gauge;
+mod messages;
+mod pipe;
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,12 +23,11 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
+use tokio::io::{AsyncWriteExt, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
-use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
-use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::ns;
@@ -36,6 +37,8 @@ use xmpp_core::stream::websocket::{from_stream, to_stream};
 use crate::connection::{self, Identification, StreamContext};
 use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
 use gauge::{Gauge, SizeLimit, TooLong};
+use messages::Messages;
+use pipe::Pipe;
 
 /// How much larger than the largest stanza a message may be.
 const SLACK: usize = 4096;
@@ -68,8 +71,8 @@ pub(super) async fn serve_stream(
         .write_buffer_size(BUFFER_BYTES)
         .max_message_size(Some(most))
         .max_frame_size(Some(most));
-    let socket = WebSocketStream::from_raw_socket(socket, Role::Server, Some(config)).await;
-    let (near, far) = duplex(BUFFER_BYTES);
+    let socket = Messages::new(socket, config);
+    let (near, far) = Pipe::pair(BUFFER_BYTES);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
     let stream = connection::serve_client(
@@ -97,11 +100,7 @@ pub(super) async fn serve_stream(
 }
 
 /// Translates between messages and the stream until both have ended. Calls `authenticated` once the browser is.
-async fn translate(
-    socket: WebSocketStream<Gauge<TokioIo<Upgraded>>>,
-    stream: DuplexStream,
-    authenticated: impl Fn(),
-) {
+async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authenticated: impl Fn()) {
     let (mut sink, mut source) = socket.split();
     let (mut reader, mut writer) = split(stream);
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
@@ -164,7 +163,7 @@ async fn translate(
                         break None;
                     }
                     tokio::select! {
-                        read = reader.read_buf(framer.buffer()) => if matches!(read, Ok(0) | Err(_)) {
+                        read = connection::receive(&mut reader, &mut framer) => if matches!(read, Ok(0) | Err(_)) {
                             break Some(*fault.get().unwrap_or(&ending));
                         },
                         Some(()) = pings.recv() => {}

@@ -81,6 +81,11 @@ impl Scope {
         self.bindings.len()
     }
 
+    /// Frees the unused memory beyond this many declarations.
+    pub(super) fn shrink_to(&mut self, capacity: usize) {
+        self.bindings.shrink_to(capacity);
+    }
+
     /// Keeps only the first `len` declarations, because elements have ended.
     pub(super) fn truncate(&mut self, len: usize) {
         self.bindings.truncate(len);

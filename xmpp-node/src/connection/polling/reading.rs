@@ -118,8 +118,7 @@ impl PolledStream {
         self.requests.finish();
         self.skip = 0;
         let connection = &mut *self.connection;
-        // The buffer is empty, but would keep the memory of the largest request.
-        drop(std::mem::take(connection.framer.buffer()));
+        connection.framer.release();
         let written = std::mem::take(&mut connection.out.bytes);
         if !written.is_empty() {
             let login = self.login.as_deref_mut();

@@ -26,8 +26,8 @@ use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingS
 
 use self::turns::Turns;
 use super::attachment::Attachment;
-use super::negotiation::{CONNECTION_CLOSED, READ_BYTES, Stream, TOO_MUCH_DATA, next_step};
-use crate::connection::{Completer, Outgoing};
+use super::negotiation::{CONNECTION_CLOSED, Stream, TOO_MUCH_DATA, next_step};
+use crate::connection::{Completer, Outgoing, receive};
 
 /// How a link has ended.
 #[derive(Debug)]
@@ -126,9 +126,8 @@ pub(super) async fn serve(
             alarm.as_mut().reset(deadline);
         }
         let writes = links.contact.is_open() && !link.is_sent() && link.broken.is_none();
-        link.framer.buffer().reserve(READ_BYTES);
         tokio::select! {
-            read = reader.read_buf(link.framer.buffer()) => if let Err(end) = link.count(read) {
+            read = receive(&mut reader, &mut link.framer) => if let Err(end) = link.count(read) {
                 break end;
             },
             done = link.out.put(&mut writer), if writes => match done {

@@ -242,7 +242,7 @@ async fn secure(
 
 pub(super) const CONNECTION_CLOSED: &str = "the server closed the connection";
 pub(super) const TOO_MUCH_DATA: &str = "the server sent too much unexpected data";
-pub(super) const READ_BYTES: usize = 1024;
+const READ_BYTES: usize = 1024;
 /// The timeout for TCP with TLS, and again for SASL.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The peer must first connect to this cluster.

@@ -30,6 +30,11 @@ impl<S> Gauge<S> {
             frames: Frames::default(),
         }
     }
+
+    /// Whether no frame and no message was read only in part.
+    pub(super) fn is_between_messages(&self) -> bool {
+        self.frames.head.is_empty() && self.frames.left == 0 && !self.frames.continues
+    }
 }
 
 /// How far the stream of frames was read.
@@ -41,6 +46,8 @@ struct Frames {
     left: u64,
     /// Bytes of the present message so far.
     message: u64,
+    /// Whether that message has a further frame.
+    continues: bool,
 }
 
 impl Frames {
@@ -65,6 +72,7 @@ impl Frames {
                 opcode => {
                     let before = if opcode == 0 { self.message } else { 0 };
                     self.message = before.saturating_add(length);
+                    self.continues = self.head[0] & 0x80 == 0;
                     longest = longest.max(self.message);
                 }
             }

@@ -15,6 +15,8 @@ use crate::router::{Command, Malformed, SessionId};
 use crate::stanza::{Kind, RoutedStanza, Stanza};
 
 const STANZA_HEADER: usize = 12;
+/// Enough for the header, the domain and the start tag of most stanzas.
+const USUAL_HEAD: usize = 256;
 
 /// Collects stanzas of one session for one [`Command::Stanzas`] or [`Command::Remote`].
 #[derive(Debug, Default)]
@@ -27,6 +29,7 @@ impl StanzaPacker {
     /// Adds a stanza. `to` is the domain that it is routed by. If `reject` is given, the stanza is
     /// not routed but answered by this error.
     pub fn push(&mut self, stanza: &Stanza, to: &str, reject: Option<StanzaCondition>) {
+        self.out.reserve(USUAL_HEAD + stanza.content().len());
         let head = self.out.len();
         // The length of `to` fits, as a domain has at most 1023 bytes (RFC 7622, 3.2).
         self.out.put_bytes(0, STANZA_HEADER);
@@ -63,9 +66,9 @@ impl StanzaPacker {
         self.count == 0
     }
 
-    /// Returns the command and its raw bytes, and leaves the packer empty.
+    /// Returns the command and its raw bytes, and leaves the packer empty and without memory.
     pub fn finish(&mut self, session: SessionId, stream: u64) -> (Bytes, Bytes) {
-        let packed = self.out.split().freeze();
+        let packed = std::mem::take(&mut self.out).freeze();
         let count = std::mem::take(&mut self.count);
         (
             Command::Stanzas {
@@ -81,7 +84,7 @@ impl StanzaPacker {
 
     /// Like [`Self::finish`], for stanzas from another server.
     pub fn finish_remote(&mut self, local: &str, remote: &str) -> (Bytes, Bytes) {
-        let packed = self.out.split().freeze();
+        let packed = std::mem::take(&mut self.out).freeze();
         let command = Command::Remote {
             local,
             remote,
@@ -134,4 +137,19 @@ pub(crate) fn next_stanza<'a>(
         bytes: batch.slice_ref(text),
     };
     Ok(Packed { to, reject, stanza })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_packer_keeps_no_share_in_what_it_has_returned() {
+        let mut packer = StanzaPacker::default();
+        packer.out.put_bytes(0, 1000);
+        assert!(packer.finish(SessionId(1), 1).1.is_unique());
+
+        packer.out.put_bytes(0, 1000);
+        assert!(packer.finish_remote("a.test", "b.test").1.is_unique());
+    }
 }

@@ -146,6 +146,10 @@ impl InFlight {
             self.bytes -= size;
             self.progress_at = now;
         }
+        if self.is_empty() {
+            self.sizes = VecDeque::new();
+        }
+
         self.unasked_bytes = self.unasked_bytes.min(self.bytes);
         if self.confirmed >= self.asked {
             self.ask_at = self.ask_at.min(now + self.delay());
