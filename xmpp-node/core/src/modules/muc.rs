@@ -82,6 +82,7 @@ mod invitations;
 mod join;
 mod legacy;
 mod messages;
+mod occupants;
 mod owner;
 mod presence;
 mod privacy;
@@ -125,6 +126,7 @@ pub(super) use self::extension::{
 pub use self::extras::RoomExtras;
 pub(super) use self::extras::set_extras;
 pub(super) use self::guards::{is_banned, may_know};
+pub use self::occupants::Occupants;
 pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
 pub use self::removal::TENANT_GRACE_DAYS;

@@ -229,6 +229,11 @@ impl Effects<'_> {
         fits
     }
 
+    /// The presence that was [broadcast](Self::broadcast) with this `position`, while a queue has it.
+    pub(crate) fn queued_presence(&self, position: Position) -> Option<RoutedStanza> {
+        self.router.copies.presence(position).cloned()
+    }
+
     /// Like [`Self::broadcast`] for a JID at a bridge. Several of them may have one queue, so each gets its own text and position.
     pub(crate) fn broadcast_to_bridge(&mut self, to: &Jid, stanza: &RoutedStanza) -> bool {
         let (stanza, position) = (stanza.with(Some(to.as_str()), ""), self.position());

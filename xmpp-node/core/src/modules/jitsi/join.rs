@@ -97,10 +97,12 @@ fn admit(
             beyond_size: true,
         });
     }
-    let people = found
-        .occupants
-        .values()
-        .filter(|it| site.is_person(cx, &it.address));
+    let people = || {
+        found
+            .occupants
+            .values()
+            .filter(|it| site.is_person(cx, &it.address))
+    };
     // Moderators must be able to enter a full lobby.
     let is_exempt = service == Service::Lobby
         && muc::affiliation_of(cx, room, from.bare_str()) >= Affiliation::Admin;
@@ -108,7 +110,7 @@ fn admit(
         && site
             .features
             .max_participants
-            .is_some_and(|most| people.count() >= most as usize)
+            .is_some_and(|most| people().count() >= most as usize)
     {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }

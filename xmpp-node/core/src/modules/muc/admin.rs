@@ -334,8 +334,10 @@ pub(super) fn announce_affiliation(
     else {
         return;
     };
-    let mut occupants = room.occupants.values();
-    if occupants.any(|it| it.shown && it.address.bare_str() == address)
+    if room
+        .occupants
+        .values()
+        .any(|it| it.shown && it.address.bare_str() == address)
         || cx.holds(Fact::Conferences(name.domain()))
     {
         return;

@@ -164,8 +164,9 @@ pub(super) fn send_presence_of(
 ) -> bool {
     let introduction = &occupant.introduction;
     let make = || Notice::of(nick, occupant, introduction.affiliation).seen(with_address, false);
-    let (text, place) = introduction.text(with_address, make);
-    broadcast(cx, newcomer, text, place)
+    let place = introduction.place_of(with_address);
+    let text = cx.queued_presence(place).unwrap_or_else(make);
+    broadcast(cx, newcomer, &text, place)
 }
 
 /// Tells an occupant for the last time, for which there is more space.

@@ -1,5 +1,7 @@
 //! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and 7.14).
 
+use bytes::Bytes;
+
 use super::broadcast::{
     Notice, broadcast_notice, broadcast_occupant, broadcast_presence, occupant_id, put_occupant,
     sees_own_address, send_final_to_all,
@@ -99,10 +101,12 @@ pub(super) fn presence_in_room(
     let ours = |child: &Child<'_>| {
         is_forged(router, child) || visitor.is_some() && child.name == "identity"
     };
-    request
+    let mut presence = request
         .stanza
-        .passed_on(&from, None, &(id + identity), ours)
-        .into()
+        .passed_on(&from, None, &(id + identity), ours);
+    // The room may keep it for days, so it gets memory of its exact size.
+    presence.bytes = Bytes::copy_from_slice(&presence.bytes);
+    presence.into()
 }
 
 fn update(

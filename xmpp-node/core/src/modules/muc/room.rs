@@ -1,12 +1,10 @@
 //! A room and its occupants. Has no side effects.
 
-use std::sync::OnceLock;
-
 use super::extension::Admission;
 use super::extras::Extras;
 use super::history::{History, HistoryEntry};
 use super::shared_nicks::Client;
-use super::{Affiliation, Counted, Counts, OCCUPANTS, Role, RoomSettings, Traits};
+use super::{Affiliation, Counted, Counts, OCCUPANTS, Occupants, Role, RoomSettings, Traits};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::router::{
@@ -33,7 +31,7 @@ pub struct Room {
     /// When it was created, in milliseconds since 1970.
     pub created: u64,
     /// The occupants by their nicks.
-    pub occupants: Counted<Occupant>,
+    pub occupants: Occupants,
     /// The affiliations by bare addresses. Owners of all rooms are not among them.
     pub affiliations: Counted<Affiliation>,
     /// The bare addresses for which nicks are reserved, by these nicks. Each has an affiliation.
@@ -66,49 +64,27 @@ pub struct Occupant {
 
 /// What newcomers are told of an occupant.
 ///
-/// All of them share its texts. Otherwise a thousand occupants who enter at once would need a million texts.
-#[derive(Debug, Clone)]
+/// Its two texts follow from the occupant, and exist only while they wait in a queue. Newcomers share
+/// them by their places. Otherwise a thousand occupants who enter at once would need a million texts.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Introduction {
     /// The place in the log of the text without the real address. The next place is that of the text with it.
     pub(crate) place: (u64, u32),
     /// The affiliation that everybody was told.
     pub(crate) affiliation: Affiliation,
-    /// Both texts, once somebody needed them. They follow from the occupant.
-    texts: [OnceLock<RoutedStanza>; 2],
 }
 
 impl Introduction {
-    /// An introduction whose texts are made when they are needed.
     pub(crate) fn new(place: (u64, u32), affiliation: Affiliation) -> Self {
-        Self {
-            place,
-            affiliation,
-            texts: [const { OnceLock::new() }; 2],
-        }
+        Self { place, affiliation }
     }
 
-    /// The text with or without the real address, and its place in the log.
-    pub(super) fn text(
-        &self,
-        with_address: bool,
-        make: impl FnOnce() -> RoutedStanza,
-    ) -> (&RoutedStanza, (u64, u32)) {
+    /// The place in the log of the text with or without the real address.
+    pub(super) fn place_of(&self, with_address: bool) -> (u64, u32) {
         let (index, offset) = self.place;
-        let text = &self.texts[usize::from(with_address)];
-        (
-            text.get_or_init(make),
-            (index, offset + u32::from(with_address)),
-        )
+        (index, offset + u32::from(with_address))
     }
 }
-
-impl PartialEq for Introduction {
-    fn eq(&self, other: &Self) -> bool {
-        (self.place, self.affiliation) == (other.place, other.affiliation)
-    }
-}
-
-impl Eq for Introduction {}
 
 impl Occupant {
     /// The name by which it wants to be shown (XEP-0172).

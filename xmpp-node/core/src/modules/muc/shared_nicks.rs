@@ -88,6 +88,8 @@ impl Occupant {
             return;
         }
         self.others.retain(|it| it.address != request.from);
+        // Most nicks have two clients at most, and a vector would begin with space for four.
+        self.others.reserve_exact(1);
         self.others.push(Client {
             address: self.address.clone(),
             session: self.session,

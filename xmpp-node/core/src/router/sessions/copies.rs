@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::item::Item;
+use crate::stanza::{Kind, RoutedStanza};
 
 /// The text of an item that other queues may have too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,8 +23,15 @@ pub(crate) struct SharedText {
 /// In how many queues each shared text waits. Follows from the queues.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Copies {
-    queues: BTreeMap<(u64, u32), u32>,
+    queues: BTreeMap<(u64, u32), Waiting>,
     bytes: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Waiting {
+    count: u32,
+    /// The text, if it is a presence. Those of occupants enter further queues later.
+    presence: Option<RoutedStanza>,
 }
 
 impl Copies {
@@ -37,12 +45,20 @@ impl Copies {
         self.queues.contains_key(&place)
     }
 
+    /// The presence that waits with this place in some queue.
+    pub(crate) fn presence(&self, place: (u64, u32)) -> Option<&RoutedStanza> {
+        self.queues.get(&place)?.presence.as_ref()
+    }
+
     /// Notes that an item entered a queue. Returns the bytes of it that are counted already.
     pub(crate) fn add(&mut self, item: &Item) -> u64 {
         let Some(text) = item.shared_text() else {
             return 0;
         };
-        let count = self.queues.entry(text.place).or_default();
+        let Waiting { count, .. } = self.queues.entry(text.place).or_insert_with(|| Waiting {
+            count: 0,
+            presence: (item.stanza.kind == Kind::Presence).then(|| item.stanza.clone()),
+        });
         *count += 1;
         let known = if *count > 1 { text.bytes } else { 0 };
         self.bytes += item.cost() - known;
@@ -55,7 +71,7 @@ impl Copies {
         for text in texts {
             self.bytes -= text.overhead;
             match self.queues.get_mut(&text.place) {
-                Some(count) if *count > 1 => {
+                Some(Waiting { count, .. }) if *count > 1 => {
                     *count -= 1;
                     stay += text.bytes;
                 }

@@ -104,6 +104,20 @@ fn newcomers_share_what_they_are_told_of_the_others() {
 }
 
 #[test]
+fn a_room_does_not_keep_what_a_newcomer_has_confirmed() {
+    let mut place = Place::with_room(&["ann"]);
+    place.forget();
+    place.enter("bob");
+    let bob = place.harness.router.session(id(session("bob")));
+    let first = bob.and_then(|it| it.queue.after(0).next());
+    let presence = first.expect("a presence").stanza.clone();
+    assert_eq!(told(&presence), "+ann owner moderator");
+
+    place.forget();
+    assert!(presence.bytes.is_unique());
+}
+
+#[test]
 fn a_request_of_a_newcomer_never_comes_before_its_first_presence() {
     let mut place = Place::with_room(&["ann"]);
     place.enter("bob");
