@@ -1,10 +1,12 @@
 //! What a bound session writes to its stream: the stanzas of its queue, and the questions by which the peer confirms them or shows that it is alive.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_core::jid::Jid;
-use xmpp_core::router::Command;
+use xmpp_core::router::{Command, Router, Session};
+use xmpp_core::stanza::Kind;
 use xmpp_core::stream::client_state::Next;
 
 use super::bound::Bound;
@@ -15,6 +17,8 @@ use crate::runtime::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
 const IDLE_PERIOD: Duration = Duration::from_millis(200);
+/// Presences stay unconfirmed only while all queues use less than this part of `limits.state_bytes`.
+const SPARE_SHARE: u64 = 16;
 
 impl Bound {
     /// Whether anything may be written now.
@@ -63,8 +67,11 @@ impl Bound {
                 out.has_large_stanza |= has_large_stanza;
                 self.more = position < session.queue.end();
                 self.completer.take_if(|_| !self.more);
+                let confirmed = match may_stay_queued(&router, session, cursor..position) {
+                    true => self.confirmation.wrote_presences(position),
+                    false => self.confirmation.wrote(position),
+                };
                 drop(router);
-                let confirmed = self.confirmation.wrote(position);
                 self.acknowledge = confirmed.or(self.acknowledge);
             } else if next == Some(Next::Condense) {
                 drop(router);
@@ -116,6 +123,15 @@ impl Bound {
             self.confirmation.sent(start.elapsed());
         }
     }
+}
+
+/// Whether the stanzas after the first position and up to the second are only the server's copies of
+/// presences, and nobody needs their space.
+fn may_stay_queued(router: &Router, session: &Session, positions: Range<u64>) -> bool {
+    let mut items = session.queue.after(positions.start).zip(positions);
+    router.queued_bytes() < router.limits().state_bytes / SPARE_SHARE
+        && items
+            .all(|(it, _)| it.stanza.kind == Kind::Presence && !it.original && it.stanza.can_wait())
 }
 
 /// The domain from which the server writes to the stream that has this name.

@@ -11,6 +11,7 @@
 //!
 //! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are [debounced](Confirmation::with_debounce).
 //! That must stay brief: many clients close their streams without an `<a/>`, and get again what they have not confirmed.
+//! The [presences](Confirmation::wrote_presences) of others end with the session, so they can wait longer.
 //!
 //! # Peers that do not answer
 //! | The peer | Its queue |
@@ -23,25 +24,19 @@
 //! accepted the question. The caller ends the stream of a peer that sends nothing at all, as it does
 //! with XEP-0198.
 
+mod schedule;
+
 use std::time::Duration;
 
 use crate::ns;
 use crate::xml::element;
 
-/// After this many unconfirmed stanzas a question is sent at once.
-const STANZAS_PER_QUESTION: u64 = 64;
 /// See [`Confirmation::remind`].
 const BYTES_PER_REMINDER: u64 = 256 << 10;
 /// The least time between two questions if fewer stanzas wait.
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The same for clients without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
-/// Stanzas that follow each other more closely share a debounced question.
-const DEBOUNCE: Duration = Duration::from_millis(100);
-/// So long after the last question, the next stanza has one all the same.
-const DEBOUNCED_INTERVAL: Duration = Duration::from_millis(250);
-/// After so many bytes a question is not debounced, since large stanzas soon fill a queue.
-const BYTES_PER_QUESTION: u64 = 64 << 10;
 /// The default time after which a silent component counts as unconfirmed.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The beginning of the `id` of every ping.
@@ -99,6 +94,10 @@ pub struct Confirmation {
     bytes: (u64, u64),
     /// Stanzas were written since the last call of [`Self::ask`].
     has_stanzas: bool,
+    /// The stanzas after this position are presences whose confirmation may wait.
+    urgent: u64,
+    /// When the first unconfirmed stanza after the last question was written.
+    unasked_since: Option<Duration>,
 }
 
 impl Confirmation {
@@ -123,6 +122,8 @@ impl Confirmation {
             wrote: None,
             bytes: (0, 0),
             has_stanzas: false,
+            urgent: confirmed,
+            unasked_since: None,
         }
     }
 
@@ -205,50 +206,16 @@ impl Confirmation {
     /// Everything up to `position` was handed to the socket. Returns the position that is confirmed
     /// by that alone, if any.
     pub fn wrote(&mut self, position: u64) -> Option<u64> {
+        self.urgent = position;
+        self.wrote_presences(position)
+    }
+
+    /// Like [`Self::wrote`], for presences whose confirmation nobody waits for. They alone cause a
+    /// debounced question only after 10 s, 64 stanzas or 64 KiB.
+    pub fn wrote_presences(&mut self, position: u64) -> Option<u64> {
         self.written = position;
         self.has_stanzas = true;
         self.unconfirmed.then(|| self.confirm(position))?
-    }
-
-    /// Appends a question to `out` if one is due. It must be written after the stanzas that
-    /// [`Self::wrote`] reported, and [`Self::sent`] must follow.
-    pub fn ask(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
-        let waiting = self.written - self.confirmed;
-        let has_stanzas = std::mem::take(&mut self.has_stanzas);
-        let due = match has_stanzas {
-            true => self.due_with_stanza(now),
-            false => self.due_alone(),
-        };
-        self.wrote = has_stanzas.then_some(now).or(self.wrote);
-        let due = due.is_none_or(|due| now >= due);
-        if self.outstanding.is_some() || (waiting < STANZAS_PER_QUESTION && !(due && waiting > 0)) {
-            return;
-        }
-        self.question(now, server, peer, out);
-    }
-
-    /// When stanzas were last written, if the next question is debounced.
-    fn debounced(&self) -> Option<Duration> {
-        let is_little = self.bytes.1 < self.bytes.0 + BYTES_PER_QUESTION;
-        self.wrote
-            .filter(|_| self.debounces && self.mode == Mode::Managed && is_little)
-    }
-
-    /// From when on a stanza that is written now has a question; `None` before the first question.
-    fn due_with_stanza(&self, now: Duration) -> Option<Duration> {
-        match self.debounced() {
-            Some(wrote) if now < wrote + DEBOUNCE => Some(self.asked? + DEBOUNCED_INTERVAL),
-            _ => Some(self.asked? + self.interval),
-        }
-    }
-
-    /// The same for a question that no stanza comes with.
-    fn due_alone(&self) -> Option<Duration> {
-        let earliest = self.asked? + self.interval;
-        Some(
-            self.debounced()
-                .map_or(earliest, |wrote| earliest.max(wrote + DEBOUNCE)),
-        )
     }
 
     /// Appends a question in any case, because another stream wants the name of the peer.
@@ -259,6 +226,7 @@ impl Confirmation {
     fn question(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         self.questions += 1;
         self.asked = Some(now);
+        self.unasked_since = None;
         self.bytes.0 = self.bytes.1;
         // The silence of the peer began with the oldest question that it has not answered.
         let sent = self.outstanding.and_then(|question| question.sent);
@@ -314,7 +282,10 @@ impl Confirmation {
                 .sent
                 .filter(|_| self.mode == Mode::Plain && !self.unconfirmed)
                 .map(|sent| sent + self.silence),
-            None => self.due_alone().filter(|_| self.written > self.confirmed),
+            None => self
+                .due_for_presences()
+                .or_else(|| self.due_alone())
+                .filter(|_| self.written > self.confirmed),
         }
     }
 
@@ -388,6 +359,7 @@ impl Confirmation {
     }
 
     fn confirm(&mut self, position: u64) -> Option<u64> {
+        self.unasked_since.take_if(|_| position >= self.written);
         (position > self.confirmed).then(|| {
             self.confirmed = position;
             position

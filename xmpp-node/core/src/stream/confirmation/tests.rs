@@ -1,5 +1,6 @@
 //! When a peer is asked, and what its answers prove.
 
+use super::schedule::STANZAS_PER_QUESTION;
 use super::*;
 
 const MS: Duration = Duration::from_millis(1);
@@ -348,5 +349,39 @@ fn neither_a_conversation_nor_large_stanzas_nor_pings_are_debounced() {
             questions(peer().with_debounce(), 100, apart, size),
             questions(peer(), 100, apart, size)
         );
+    }
+}
+
+#[test]
+fn presences_alone_are_confirmed_ten_seconds_after_the_first() {
+    let mut client = Confirmation::new(Mode::Managed, 0).with_debounce();
+    for (first, start) in [(1, MS), (3, MS * 60_000)] {
+        for (position, now) in [(first, start), (first + 1, start + MS * 9000)] {
+            client.wrote_presences(position.into());
+            assert_eq!(asked(&mut client, now), "");
+        }
+
+        assert_eq!(client.next_tick(), Some(start + MS * 10_000));
+        assert!(asked(&mut client, start + MS * 10_000).starts_with("<r "));
+        assert_eq!(client.acknowledged(first + 1), Ok(Some((first + 1).into())));
+        assert_eq!(client.next_tick(), None);
+    }
+}
+
+#[test]
+fn presences_do_not_wait_with_a_message_in_bulk_or_without_resumption() {
+    let causes: [fn(&mut Confirmation); 4] = [
+        |it| _ = (it.wrote(2), it.wrote_presences(3)),
+        |it| _ = it.wrote_presences(64),
+        |it| it.remind(64 << 10, "", "", &mut Vec::<u8>::new()),
+        Confirmation::end_debounce,
+    ];
+    for cause in causes {
+        let mut client = Confirmation::new(Mode::Managed, 0).with_debounce();
+        client.wrote_presences(1);
+        assert_eq!(asked(&mut client, MS), "");
+
+        cause(&mut client);
+        assert!(asked(&mut client, MS * 2).starts_with("<r "));
     }
 }
