@@ -113,17 +113,24 @@ impl Proposals {
 
     /// Queues a command whose decision nobody waits for.
     pub fn propose_lazily(&self, command: &Command<'_>) {
-        let mut inner = self.lock();
-        let first = inner.is_idle();
-        inner.lazy = inner.next_request();
-        inner.push(command.encode(), Bytes::new());
-        drop(inner);
-        if first {
-            self.wake.notify_one();
-        }
+        self.push_lazily(command.encode());
     }
 
-    /// The same for one that may wait longer for others.
+    /// Queues an encoded command that waits briefly for others; returns its request number.
+    pub fn push_lazily(&self, command: Bytes) -> u64 {
+        let mut inner = self.lock();
+        let (first, request) = (inner.is_idle(), inner.next_request());
+        inner.lazy = request;
+        inner.push(command, Bytes::new());
+
+        if first || inner.has_chunk(false) {
+            drop(inner);
+            self.wake.notify_one();
+        }
+        request
+    }
+
+    /// Like [`Self::propose_lazily`], for a command that may wait longer for others.
     pub fn propose_idly(&self, command: &Command<'_>) {
         let mut inner = self.lock();
         let first = inner.sent == inner.queue.len();

@@ -5,6 +5,9 @@
 //!
 //! If the reply can be [deferred](xmpp_core::modules::store::Deferred), only an outline of the page is proposed, and the node keeps the rows.
 //!
+//! Each log entry costs all nodes a sync. So an answer waits up to 5 ms for those that are about to
+//! follow, and the last one takes them along at once.
+//!
 //! Bounds: other answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
 //! proposes at most [`BYTES_PER_SECOND`]. [`SESSIONS`] bounds the pages that wait for that.
 
@@ -141,11 +144,19 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let command = store.command_for(&account, (session, number), answer);
         let command = router::Command::from(command).encode();
         let permit = share.take(command.len()).await;
-        let (request, applied) = (
-            store.proposals.push(command, Bytes::new()),
-            Arc::clone(&store.applied),
-        );
-        drop((place, own));
+        drop(place);
+
+        // A turn lasts until the answer is applied, and others wait for it.
+        let next_lookup = journal(&store.applied.router())
+            .next_lookup(session, number)
+            .map(|it| it.0);
+        let request = match turn.is_none() && (next_lookup.is_some() || share.is_reading()) {
+            true => store.proposals.push_lazily(command),
+            false => store.proposals.push(command, Bytes::new()),
+        };
+        drop(own);
+
+        let applied = Arc::clone(&store.applied);
         applying.spawn(async move {
             applied.wait_for(request).await;
             drop((permit, turn));
@@ -221,6 +232,11 @@ fn charge(account: &Account, answer: &Answer) {
 }
 
 impl Share {
+    /// Whether a quick query is under way.
+    fn is_reading(&self) -> bool {
+        self.places[0].available_permits() < SESSIONS
+    }
+
     /// Waits until an answer of so many bytes may be proposed.
     async fn take(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let now = Instant::now();
