@@ -167,6 +167,7 @@ fn main() -> ExitCode {
         if let Some(file) = arguments.log_file {
             tokio::spawn(xmpp_node::log_file::keep(file));
         }
+        return_free_memory()?;
         xmpp_node::stream_threads::start(arguments.threads.map(usize::from))?;
         serve(settings, arguments.exit_with_parent).await
     };
@@ -174,6 +175,21 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => fail(&format_args!("{error:#}")),
     }
+}
+
+/// Starts a thread that returns memory to the system once it has been free for a second. By itself,
+/// the allocator waits four seconds, and then for further allocations, of which an idle node has few.
+fn return_free_memory() -> std::io::Result<()> {
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
+
+    let thread = std::thread::Builder::new().name("allocator".to_owned());
+    thread.spawn(|| {
+        loop {
+            std::thread::sleep(Duration::from_secs(1));
+            mimalloc::collect(false);
+        }
+    })?;
+    Ok(())
 }
 
 async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()> {
