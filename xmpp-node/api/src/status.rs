@@ -3,6 +3,8 @@
 //! It holds what this node knows. When the cluster has lost its quorum, it names the missing members and since when
 //! they are missing.
 
+#[cfg(feature = "v0_5")]
+mod backups;
 mod capacity;
 mod disk;
 mod divergence;
@@ -33,6 +35,8 @@ use serde::{Deserialize, Serialize};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
+#[cfg(feature = "v0_5")]
+pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
@@ -160,6 +164,10 @@ pub struct NodeStatus {
     /// Usage of disks, budgets, quotas and the backup volume.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<Capacity>,
+    /// The results of backups, once `xmpp backup` has reported one.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backups: Option<BackupResults>,
     /// The expected number of users, and the limits that follow from it. Omitted below level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<SizeStatus>,

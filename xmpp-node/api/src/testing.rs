@@ -99,6 +99,8 @@ pub fn sample(number: u64) -> NodeStatus {
         removed_users_listed: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
+        #[cfg(feature = "v0_5")]
+        backups: None,
         size: None,
         incoming_snapshot: None,
         acme: None,

@@ -9,6 +9,7 @@ mod chain;
 mod choice;
 mod dated;
 mod location;
+mod monitoring;
 mod place;
 mod progress;
 pub(super) mod restore;
@@ -65,6 +66,10 @@ pub(super) struct BackupCommand {
     /// default: 7].
     #[arg(long, value_name = "DAYS")]
     full_every: Option<NonZeroU16>,
+    /// Age of the last successful backup at which the doctor and the alerts warn, such as 8d, or `off`. The cluster keeps
+    /// the value [env: XMPP_BACKUP_MAX_AGE; default: 36h with --keep or --incremental].
+    #[arg(long, value_name = "DURATION", value_parser = monitoring::parse_max_age)]
+    max_age: Option<u32>,
     #[command(flatten)]
     seal: SealWith,
     #[command(flatten)]
@@ -141,6 +146,7 @@ impl BackupCommand {
                     keep: self.keep.map(|keep| usize::from(keep.get())),
                     full_every_days: full_every?,
                 };
+                let max_age = monitoring::max_age(self.max_age)?;
                 let (client, meter) = (target.client()?, Meter::new(self.progress, output));
                 let written = writing::write(
                     &client,
@@ -152,6 +158,8 @@ impl BackupCommand {
                     output,
                 )
                 .await;
+
+                monitoring::report(&client, written.is_ok(), policy, max_age).await;
                 // Also after a failure, whose cause may be the volume, unless that was the node's.
                 if let (Place::Path(folder), Some(keep)) = (&place, policy.keep)
                     && !matches!(written, Err(Failure::Client(_)))

@@ -96,6 +96,8 @@ codes! {
     UsersNearlyFull = "users_nearly_full", "The number of users is at 80% of `clients.users` or will reach that limit within 30 days.";
     MemoryTooLow = "memory_too_low", "A member has less memory than the expected or actual number of users needs.";
     FilesNearlyFull = "files_nearly_full", "Uploaded files use 80% of their quota or will exhaust it within 30 days.";
+    BackupFailed = "backup_failed", "The last scheduled backup failed.";
+    BackupOverdue = "backup_overdue", "The last successful backup is older than the maximum age.";
     BackupVolumeNearlyFull = "backup_volume_nearly_full", "Retained backups need 80% of their volume or will fill it within 30 days.";
     ConferencesNearlyFull =  "conferences_nearly_full", "Chat rooms or anonymous users have reached 80% of a limit. Requests that exceed the limit are rejected.";
     LevelTooLow = "level_too_low", "The configuration enables a feature that requires a higher cluster level.";

@@ -1,6 +1,7 @@
 //! Findings from the status of a single node.
 
 mod acme;
+mod backups;
 mod bridges;
 mod capacity;
 mod clients;
@@ -33,6 +34,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(divergence::findings(status));
     found.extend(unreachable(status));
     found.extend(bridges::findings(status, now));
+    found.extend(backups::finding(status, now));
     found.extend(capacity::findings(status));
     found.extend(size::finding(status));
     found.extend(clients::findings(status));

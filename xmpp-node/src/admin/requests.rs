@@ -139,6 +139,9 @@ impl Node {
             ReportBackupVolume { needed_bytes, available_bytes } => {
                 self.capacities.report_backup_volume(needed_bytes, available_bytes)
             },
+            ReportBackup { stored, scheduled, max_age_seconds } => {
+                self.report_backup(stored, scheduled, max_age_seconds)
+            },
             AcceptStoreGap {} => self.accept_store_gap().await?,
             ScheduleErasure { targets, grace_seconds } => self.schedule_erasure(&targets, grace_seconds).await?,
             CancelErasure { targets } => self.cancel_erasure(&targets).await?,

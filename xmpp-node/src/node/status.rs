@@ -296,6 +296,7 @@ impl Node {
                 .filter(|it| it.replicated)
                 .collect(),
             jitsi: self.jitsi_status(),
+            backups: health.backups,
             capacities: self.capacities(health.store.as_ref()),
             store: health.store,
             erasures: self.erasure_status(),

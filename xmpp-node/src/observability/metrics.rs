@@ -7,6 +7,7 @@
 //! Length: one field for each metric.
 
 mod acme;
+mod backups;
 mod capacity;
 mod domains;
 mod federation;
@@ -109,6 +110,7 @@ pub struct Metrics {
     raft: RaftMetrics,
     health: HealthMetrics,
     capacities: capacity::CapacityMetrics,
+    backups: backups::BackupMetrics,
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
@@ -206,6 +208,7 @@ impl Metrics {
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
             capacities: capacity::CapacityMetrics::default(),
+            backups: backups::BackupMetrics::default(),
             jitsi: JitsiMetrics::default(),
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
@@ -249,6 +252,7 @@ impl Metrics {
         self.health.observe(status);
         self.store.observe(status);
         self.capacities.observe(&status.capacities);
+        self.backups.observe(status.backups);
         self.jitsi.observe(status.jitsi.as_ref());
         self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());

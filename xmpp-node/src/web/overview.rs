@@ -35,8 +35,13 @@ impl Figures {
     }
 }
 
-/// The most recent backup of this node or of a member that it can reach.
+/// The most recent backup of this node or of a member that it can reach. After a failure, it is the
+/// last one that was stored: a node may have sent a backup that never reached its destination.
 pub(super) fn last_backup(status: &NodeStatus, own: Option<Timestamp>) -> Option<Timestamp> {
+    if let Some(results) = status.backups.filter(|it| it.failed) {
+        return results.last_success;
+    }
+
     status
         .peers
         .iter()

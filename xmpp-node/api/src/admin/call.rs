@@ -411,6 +411,20 @@ declare::requests! {
         available_bytes: u64,
     } -> Done,
         role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Reports the result of a backup, so that members can warn when backups fail or stop.
+    #[cfg(feature = "v0_5")]
+    "report_backup" ReportBackup {
+        /// Whether the backup was stored.
+        stored: bool,
+        /// Whether the backup is one of a series. The first such report starts the monitoring.
+        #[serde(default)]
+        scheduled: bool,
+        /// The age at which the last backup is too old; 0 turns monitoring off. If omitted, the current value is
+        /// kept, which is 36 hours at first.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        max_age_seconds: Option<u32>,
+    } -> Done,
+        role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Moves the store to a database without downtime, or creates it there. Returns when the database is checked; the
     /// status shows the progress. Naming the current database cancels a move and updates its password and CA.
     "move_store" MoveStore {

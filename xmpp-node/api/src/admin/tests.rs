@@ -150,6 +150,12 @@ fn the_tag_of_every_request_is_its_name() {
             needed_bytes: 1,
             available_bytes: 2,
         },
+        #[cfg(feature = "v0_5")]
+        Request::ReportBackup {
+            stored: true,
+            scheduled: true,
+            max_age_seconds: None,
+        },
         Request::MoveStore {
             postgresql: None,
             ca: None,

@@ -26,6 +26,10 @@ pub struct Health {
     /// When the member last created a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<crate::time::Timestamp>,
+    /// The latest results of backups that the member knows.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backups: Option<super::BackupResults>,
     /// The memory that is available to the member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
@@ -64,6 +68,8 @@ impl NodeStatus {
             store: self.store.clone(),
             backup_volume: None,
             last_backup: None,
+            #[cfg(feature = "v0_5")]
+            backups: self.backups,
             memory_bytes: self.size.and_then(|it| it.memory_bytes),
         }
     }

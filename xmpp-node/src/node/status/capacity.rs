@@ -1,8 +1,9 @@
 //! The capacities in the status: how full each resource is, and how long it lasts ([`history`]).
 //!
 //! A status never waits for a disk. One task reads the store's disk every [`PERIOD`], takes the daily sample, and saves the history. It
-//! also adopts the newest report on the backup volume that another member has, since the backup command reaches only one.
+//! also adopts the newest reports on backups and their volume that another member has, since the backup command reaches only one.
 
+mod backups;
 mod history;
 
 use std::os::unix::fs::MetadataExt as _;
@@ -15,7 +16,7 @@ use xmpp_core::modules::federation;
 use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
 use xmpp_node_api::status::{
-    BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
+    BackupResults, BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
 
@@ -55,6 +56,11 @@ impl Capacities {
     /// The newest report on the backup volume, unless it has expired.
     pub(crate) fn backup_volume(&self) -> Option<BackupVolume> {
         self.lock().history.backup_volume(Timestamp::now())
+    }
+
+    /// The newest results of backups.
+    pub(crate) fn backups(&self) -> Option<BackupResults> {
+        self.lock().history.backups
     }
 
     /// Takes a report of the backup command.
@@ -141,6 +147,8 @@ impl Node {
     }
 
     fn updated_history(&self) -> History {
+        self.adopt_backup_results();
+
         let now = Timestamp::now();
         let members = self.consensus.members().into_iter();
         let told = members.filter_map(|(id, _)| self.consensus.health(id)?.backup_volume);

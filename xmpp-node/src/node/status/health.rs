@@ -19,6 +19,7 @@ impl Node {
             store: self.streams.store.status(),
             backup_volume: self.capacities.backup_volume(),
             last_backup: self.capacities.last_backup(),
+            backups: self.capacities.backups(),
             memory_bytes: self.capacities.memory_bytes(),
         }
     }

@@ -122,6 +122,7 @@ impl Metrics {
         r.register_collector(Box::new(self.upload.clone()));
         r.register_collector(Box::new(self.store.clone()));
         r.register_collector(Box::new(self.capacities.clone()));
+        r.register_collector(Box::new(self.backups.clone()));
         r.register(
             "limit",
             "Configured limits (handshake_timeout in ms); 0 means unlimited",

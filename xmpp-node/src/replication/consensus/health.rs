@@ -153,6 +153,7 @@ fn silent() -> Health {
         store: None,
         backup_volume: None,
         last_backup: None,
+        backups: None,
         memory_bytes: None,
     }
 }

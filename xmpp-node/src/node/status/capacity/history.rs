@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::status::{BackupVolume, Capacity, Resource};
+use xmpp_node_api::status::{BackupResults, BackupVolume, Capacity, Resource};
 use xmpp_node_api::time::Timestamp;
 
 /// See the module documentation.
@@ -18,6 +18,7 @@ pub(super) struct History {
     /// The oldest first.
     samples: Vec<Sample>,
     backup_volume: Option<BackupVolume>,
+    pub(super) backups: Option<BackupResults>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +33,7 @@ impl History {
     pub(super) fn resume(&mut self, stored: Self) {
         self.samples = stored.samples;
         self.backup_volume = self.backup_volume.or(stored.backup_volume);
+        self.backups = self.backups.max(stored.backups);
     }
 
     /// Whether it is time for a sample. It also is after the clock was set back by more than a day.

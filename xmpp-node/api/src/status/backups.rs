@@ -1,0 +1,39 @@
+//! What the members know about the results of `xmpp backup`, and when a backup is overdue.
+//!
+//! Only the command knows whether a backup has reached its directory or bucket, so it reports that.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::time::Timestamp;
+
+/// The results of the cluster's backups, as reported by `xmpp backup`.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+pub struct BackupResults {
+    /// When a member received the latest report.
+    pub reported: Timestamp,
+    /// When a member received the first report.
+    pub first_reported: Timestamp,
+    /// When a backup was last stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_success: Option<Timestamp>,
+    /// Whether a scheduled backup has failed since then.
+    pub failed: bool,
+    /// The age at which the last backup is too old; 0 if monitoring is off. Absent until the first scheduled backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_age_seconds: Option<u32>,
+}
+
+impl BackupResults {
+    /// The time by which the next backup must succeed. `None` if backups are not monitored.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Timestamp> {
+        let max_age = self.max_age_seconds.filter(|it| *it > 0)?;
+        let since = self.last_success.unwrap_or(self.first_reported);
+        Some(Timestamp::from_unix_ms(
+            since.unix_ms() + 1000 * u64::from(max_age),
+        ))
+    }
+}
