@@ -43,6 +43,10 @@ class Mock(BaseHTTPRequestHandler):
     asked: list
     #: The answers to the next requests that write, before the store works again.
     refusals: list
+    #: The statuses for the next requests that create an object, although they succeed.
+    late_errors: list
+    #: Whether the credentials allow reading objects.
+    readable = True
     #: The bytes of an object after which the connection breaks.
     longest = 1 << 40
     space = "http://s3.amazonaws.com/doc/2006-03-01/"
@@ -80,13 +84,19 @@ class Mock(BaseHTTPRequestHandler):
                 self.uploads[key] = self.uploads.get(key, b"") + body
             elif good:
                 self.objects[key] = body
+                if self.late_errors:
+                    return self.say(self.late_errors.pop())
             self.say(200 if good else 400)
 
     def do_POST(self) -> None:
         """Begins and ends an upload in parts, and is the service that takes a web identity."""
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if "uploadId" in self.path:
+            if self.key() not in self.uploads:
+                return self.say(404, b"<Error><Code>NoSuchUpload</Code></Error>")
             self.objects[self.key()] = self.uploads.pop(self.key())
+            if self.late_errors:
+                return self.say(self.late_errors.pop())
         keys = "<AccessKeyId>lent</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
         lent = f"<Credentials>{keys}<Expiration>2999-01-01T00:00:00Z</Expiration></Credentials>"
         said = f"<UploadId>1</UploadId><ETag>tag</ETag><AssumeRoleWithWebIdentityResult>{lent}</AssumeRoleWithWebIdentityResult>"
@@ -98,6 +108,8 @@ class Mock(BaseHTTPRequestHandler):
             self.say(204)
 
     def send_object(self, key: str) -> None:
+        if not self.readable:
+            return self.say(403, b"<Error><Code>AccessDenied</Code></Error>")
         if (whole := self.objects.get(key)) is None:
             return self.say(404, b"<Error><Code>NoSuchKey</Code></Error>")
         first = int(self.headers.get("Range", "bytes=0-").removeprefix("bytes=").partition("-")[0])
@@ -125,7 +137,7 @@ class Mock(BaseHTTPRequestHandler):
 
 @contextmanager
 def mock(_: Path, tls: ssl.SSLContext | None = None, **state: object) -> Iterator[str]:
-    empty = {"objects": {}, "uploads": {}, "asked": [], "refusals": []}
+    empty = {"objects": {}, "uploads": {}, "asked": [], "refusals": [], "late_errors": []}
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("Store", (Mock,), empty | state))
     if tls:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -229,6 +241,15 @@ def test_a_busy_store_is_asked_again_and_a_refusal_is_quoted(cluster: Cluster, s
         assert code == 1 and "QuotaExceeded: the plan is used up" in said["message"], said
 
 
+@pytest.mark.parametrize("readable", [True, False])
+def test_a_backup_that_is_stored_despite_an_error_is_stored_once(cluster: Cluster, seal: str, tmp_path: Path, readable: bool) -> None:
+    objects, refusals = {}, [(400, b"<Error><Code>RequestTimeout</Code></Error>")] * 2
+    with mock(tmp_path, objects=objects, refusals=refusals, late_errors=[500] * 3, readable=readable) as store:
+        made = [xmpp(cluster, f"backup --recipient {seal} --keep 2 s3://{BUCKET}/xmpp", store) for _ in range(3)]
+    assert [code for code, _ in made] == [0] * 3, made
+    assert [f"s3://{BUCKET}/{key}" for key in objects] == [said["place"] for _, said in made[1:]]
+
+
 def test_a_name_that_another_backup_has_just_taken_is_not_overwritten(cluster: Cluster, seal: str, tmp_path: Path) -> None:
     asked = []
     with mock(tmp_path, asked=asked, refusals=[(412, b"<Error><Code>PreconditionFailed</Code></Error>")]) as store:
@@ -272,7 +293,7 @@ async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, s
                 sender.send(f"<message from='cb.{node.domain}' to='{to}' type='chat'><body>{bodies[-1].decode()}</body></message>")
             assert await sender.fence(f"cb.{node.domain}", node.domain) == [], "all of them wait"
         objects, asked = {}, []
-        with mock(tmp_path, objects=objects, asked=asked) as store:
+        with mock(tmp_path, objects=objects, asked=asked, late_errors=[500]) as store:
             code, said = xmpp(node, f"backup --recipient {seal} s3://{BUCKET}/xmpp", store)
     assert code == 0, said
     assert sum("partNumber" in url for _, url, _ in asked) == 2, said

@@ -4,37 +4,27 @@
 //! object appears only when it is complete. Each request with content carries a checksum, which the store verifies and which
 //! buckets with object lock require.
 //!
-//! Bounds: one part of [`PART_BYTES`] in memory, or of more for a backup that would have over [`PARTS`] of them; [`RETRIES`] for
-//! each request; the client's timeouts.
+//! Bounds: [`RETRIES`] for each request; the client's timeouts.
 
 mod cause;
 mod credentials;
 mod download;
-
-use std::fs::File;
-use std::io::{self, Read as _, Seek as _};
+mod upload;
 
 use clap::Args;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
-use object_store::{MultipartUpload, ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
 use reqwest::Url;
 use rustls::pki_types::CertificateDer;
 use xmpp_files::pem;
-use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings, observed};
+use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings};
 
 use self::cause::Operation;
 pub(super) use self::download::Download;
-use super::place::{in_folder, scratch};
-use super::progress::Meter;
 use super::{is_on, set};
 use crate::Failure;
 
-/// A backup up to this size goes in one request, and a larger one in parts of this size.
-const PART_BYTES: u64 = 16 << 20;
-/// The most parts that stores take.
-const PARTS: u64 = 10_000;
-/// How often a request is repeated after a 5xx, a 429 or a broken connection. The waits grow from 0.2 s on.
+/// How often a request is repeated after a transient error or a broken connection. The waits grow from 0.2 s on.
 const RETRIES: usize = 6;
 
 /// Where the store of a place such as `s3://BUCKET/FOLDER` is.
@@ -125,71 +115,6 @@ impl Bucket {
         &self.0.settings().bucket
     }
 
-    /// Stores a file. The object appears when it is complete. Returns false if another object has taken the name.
-    pub(super) async fn put(
-        &self,
-        folder: &str,
-        name: &str,
-        file: &mut File,
-        meter: &Meter,
-    ) -> Result<bool, Failure> {
-        let length = file
-            .rewind()
-            .and_then(|()| file.metadata())
-            .map_err(|error| scratch(&error))?
-            .len();
-        let (path, part) = (
-            path(&in_folder(folder, name))?,
-            PART_BYTES.max(length.div_ceil(PARTS)),
-        );
-        let failed = |error| self.failure(Operation::Put, &error);
-        let _watch = meter.watch("uploading the backup", Some(length));
-        if length <= part {
-            let whole = PutPayload::from(next_part(file, part).map_err(|error| scratch(&error))?);
-            let put = async |mode: PutMode| {
-                observed(self.0.store().put_opts(&path, whole.clone(), mode.into())).await
-            };
-            match put(PutMode::Create).await {
-                Ok(_) => {}
-                Err(error) => match error.last.answer.as_ref().map(|it| it.status.as_u16()) {
-                    Some(304 | 409 | 412) => return Ok(false),
-                    // The store has no conditional writes.
-                    Some(400 | 501) => drop(put(PutMode::Overwrite).await.map_err(failed)?),
-                    _ => return Err(failed(error)),
-                },
-            }
-            meter.add(whole.content_length());
-            return Ok(true);
-        }
-        let mut upload = observed(self.0.store().put_multipart(&path))
-            .await
-            .map_err(failed)?;
-        let sent = async {
-            for _ in 0..length.div_ceil(part) {
-                let next = next_part(file, part).map_err(|error| scratch(&error))?;
-                let bytes = next.len();
-                observed(upload.put_part(next.into()))
-                    .await
-                    .map_err(failed)?;
-                meter.add(bytes);
-            }
-            // The library cannot make the last step conditional.
-            if self.names(folder).await?.iter().any(|it| it == name) {
-                return Ok(false);
-            }
-            observed(upload.complete())
-                .await
-                .map(|_| true)
-                .map_err(failed)
-        };
-        let sent = sent.await;
-        if !matches!(sent, Ok(true)) {
-            // The store would keep the parts, and charge for them.
-            let _ = MultipartUpload::abort(&mut upload).await;
-        }
-        sent
-    }
-
     /// Removes an object.
     pub(super) async fn delete(&self, key: &str) -> Result<(), Failure> {
         let deleted = self.0.delete(&path(key)?).await;
@@ -258,12 +183,6 @@ fn path(key: &str) -> Result<Path, Failure> {
             "{key:?}: an S3 prefix must not contain control characters"
         ))
     })
-}
-
-fn next_part(file: &mut File, bytes: u64) -> io::Result<Vec<u8>> {
-    let mut part = Vec::new();
-    file.take(bytes).read_to_end(&mut part)?;
-    Ok(part)
 }
 
 /// Passes on those of the variables that are set. The library knows each by its name in lower case.

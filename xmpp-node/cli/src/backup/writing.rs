@@ -252,7 +252,7 @@ async fn into_bucket<'a>(
     let mut names = bucket.names(folder).await?;
     for _ in 0..NAMES {
         let name = job.name(&written, &names)?;
-        if bucket.put(folder, &name, &mut part, job.meter).await? {
+        if bucket.put(folder, &name, &part, job.meter).await? {
             return Ok(job.stored(written, location.place(&name).to_string(), name));
         }
         names.push(name);

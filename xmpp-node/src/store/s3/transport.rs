@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::{BodyExt as _, Limited};
-use hyper::Method;
 use hyper::header::{ETAG, HeaderValue};
+use hyper::{Method, StatusCode};
 use object_store::ClientOptions;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
@@ -36,6 +36,18 @@ pub const TIMEOUT: Duration = Duration::from_secs(60);
 const SLOWEST: u64 = 64 * 1024;
 /// A page of a list has at most 1000 names of 1024 bytes, and some facts about each.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
+/// Error codes that come with a 4xx status, although the same request can succeed later.
+const TRANSIENT: [&str; 9] = [
+    "ConditionalRequestConflict",
+    "IDPCommunicationError",
+    "IncompleteBody",
+    "OperationAborted",
+    "RequestTimeout",
+    "RequestTimeoutException",
+    "SlowDown",
+    "Throttling",
+    "ThrottlingException",
+];
 
 /// See the module documentation.
 #[derive(Clone, Debug)]
@@ -170,7 +182,7 @@ impl Transport {
             }
             return Ok(response);
         }
-        let (head, body) = response.into_parts();
+        let (mut head, body) = response.into_parts();
         let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
         let body = body.map_err(|error| HttpError::new_boxed(HttpErrorKind::Interrupted, error))?;
         let text = String::from_utf8_lossy(&body.to_bytes()).into_owned();
@@ -188,7 +200,17 @@ impl Transport {
             );
             return Ok(HttpResponse::from_parts(head, rest.into()));
         }
-        record(|seen| seen.last.answer = Some(Answer::read(head.status, &head.headers, &text)));
+
+        let answer = Answer::read(head.status, &head.headers, &text);
+        let is_transient = answer
+            .code
+            .as_deref()
+            .is_some_and(|it| TRANSIENT.contains(&it));
+        if is_transient && head.status.is_client_error() {
+            // The library decides by the status alone whether it retries.
+            head.status = StatusCode::REQUEST_TIMEOUT;
+        }
+        record(|seen| seen.last.answer = Some(answer));
         match head.status.is_success() {
             true => Err(undecodable("the response is not an object list".into())),
             false => Ok(HttpResponse::from_parts(head, text.into())),
