@@ -151,6 +151,55 @@ def test_a_broken_chain_is_named_refused_and_replaced(cluster: StoreCluster, tmp
     assert [it.name for it in tmp_path.iterdir()] == [name(new)]
 
 
+@pytest.mark.parametrize("chained", [True, False])
+def test_keep_counts_only_backups_that_can_be_restored(cluster: StoreCluster, tmp_path: Path, chained: bool) -> None:
+    host = cluster.nodes[0]
+
+    def single(*options: object) -> dict:
+        return host.xmpp("backup", "--recipient", (cluster.directory / "recipient").read_text(), *options, tmp_path)
+
+    good = [single(), single()]
+    broken = [backup(cluster, tmp_path) for _ in range(3)] if chained else [single()]
+    damaged = Path(broken[0]["place"])
+    content = bytearray(damaged.read_bytes())
+    content[content.index(b"\n--- ") + 100] ^= 1
+    damaged.write_bytes(content)
+    assert verify(host, tmp_path, "--newest") == ["damaged", *["broken_chain"] * (len(broken) - 1)]
+
+    for removed in [], [name(good[0])]:
+        made = single("--keep", 3)
+        assert made.get("removed", []) == removed and damaged.name in made["warnings"][0]["problem"]
+        assert verify(host, tmp_path).count("ok") == 3
+    assert verify(host, tmp_path, "--newest") == ["ok"]
+
+    assert "warnings" not in single("--keep", 3)
+    assert verify(host, tmp_path) == ["ok"] * 3
+
+
+def test_a_damaged_chain_in_a_bucket_displaces_no_backup(cluster: StoreCluster, tmp_path: Path) -> None:
+    objects, line = {}, f"backup --recipient {(cluster.directory / 'recipient').read_text()} s3://{BUCKET}/xmpp"
+    with mock(tmp_path, objects=objects) as store:
+        for options in "", " --incremental", " --incremental":
+            with_bucket(cluster, line + options, store)
+        good, base, _ = objects
+        content = bytearray(objects[base])
+        content[content.index(b"\n--- ") + 100] ^= 1
+        objects[base] = bytes(content)
+        code, said = with_bucket(cluster, line + " --incremental --keep 1", store)
+    assert code == 1 and good in objects and "needs a damaged file" in said["message"], said
+
+
+def test_a_damaged_single_backup_in_a_bucket_does_not_count(cluster: StoreCluster, tmp_path: Path) -> None:
+    objects, line = {}, f"backup --keep 2 --recipient {(cluster.directory / 'recipient').read_text()} s3://{BUCKET}/xmpp"
+    with mock(tmp_path, objects=objects) as store:
+        for _ in range(2):
+            with_bucket(cluster, line, store)
+        good, damaged = objects
+        objects[damaged] = objects[damaged][:-16] + bytes(16)
+        code, said = with_bucket(cluster, line, store)
+    assert code == 0 and good in objects and "cannot be restored" in said["warnings"][0]["problem"], said
+
+
 def test_another_key_or_passphrase_begins_a_new_chain(cluster: StoreCluster, tmp_path: Path) -> None:
     host = cluster.nodes[0]
     other = host.xmpp("backup", "key", tmp_path / "other.key")["recipient"]

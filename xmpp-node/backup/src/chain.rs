@@ -62,7 +62,7 @@ pub(crate) struct Sums {
 /// The length and checksum of one part of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sum {
-    bytes: u64,
+    pub(crate) bytes: u64,
     sha256: String,
 }
 
@@ -88,11 +88,7 @@ impl Chained {
     }
 
     pub(crate) fn checked<R>(&self, input: R, expected: &Sum) -> Checked<R> {
-        Checked {
-            input,
-            hash: Hashing::new(io::sink(), &self.covered),
-            expected: expected.clone(),
-        }
+        Checked::new(input, &self.covered, expected)
     }
 }
 
@@ -203,6 +199,16 @@ pub(crate) struct Checked<R> {
     input: R,
     hash: Hashing<io::Sink>,
     expected: Sum,
+}
+
+impl<R> Checked<R> {
+    pub(crate) fn new(input: R, covered: &[u8], expected: &Sum) -> Self {
+        Self {
+            input,
+            hash: Hashing::new(io::sink(), covered),
+            expected: expected.clone(),
+        }
+    }
 }
 
 impl<R: Read> Read for Checked<R> {

@@ -5,7 +5,8 @@
 //! "xmpp-backup 2\n" | label                   | age(gzip(content))
 //! "xmpp-backup 2\n" | label with a link       | age(gzip(link, content with the state in chunks)) | index of the chunks
 //! ```
-//! Version 2 is written from level 6 on. The last form is part of a [`chain`].
+//! Version 2 is written from level 6 on. The last form is part of a [`chain`]. The label of the second form
+//! ends with a checksum, unless it was written to a stream or by release 0.4, which ignores that field.
 //!
 //! The label says what a person needs to choose a backup ([`Label`]). Everything else is sealed, since a backup contains
 //! the secrets of all bridges and the key that opens them. Inside is what a node writes and reads: the
@@ -26,7 +27,7 @@ use std::io::{self, BufRead, Read, Write};
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::backup::{Label, MAX_LINE_BYTES};
 
-use self::chain::{Chained, Link, Sums};
+use self::chain::{Chained, Checked, Link, Sum, Sums};
 pub use self::reader::{Locked, Opened, Replay};
 pub use self::writer::{Amend, Writer, Written};
 
@@ -38,6 +39,8 @@ const VERSION: u32 = 2;
 const COMPRESSED_SINCE: u16 = 6;
 /// The last field of a label with a link. The checksums cover what precedes it.
 const SUMS: &[u8] = b",\"sums\":";
+/// The last field of a label without a link.
+const CHECKSUM: &[u8] = b",\"checksum\":";
 /// The space for the checksums and the end of the label, which are written last.
 const SUMS_BYTES: usize = 256;
 /// Bytes that are buffered between two layers.
@@ -89,6 +92,8 @@ pub struct Head {
     pub label: Label,
     /// The file's place in a chain, if it is part of one.
     pub chained: Option<Chained>,
+    /// For a file outside a chain: its checksum, and the beginning of the file, which that includes.
+    checksum: Option<(Sum, Vec<u8>)>,
     is_compressed: bool,
     /// Its length in the file.
     bytes: u64,
@@ -103,6 +108,8 @@ struct LabelLine {
     link: Option<Link>,
     #[serde(default, skip_serializing)]
     sums: Option<Sums>,
+    #[serde(default, skip_serializing)]
+    checksum: Option<Sum>,
 }
 
 impl Head {
@@ -133,8 +140,12 @@ impl Head {
         if !second.ends_with(b"\n") {
             return Err(Fault::Cut);
         }
-        let LabelLine { label, link, sums } =
-            serde_json::from_slice(&second).map_err(|_| Fault::Damaged)?;
+        let LabelLine {
+            label,
+            link,
+            sums,
+            checksum,
+        } = serde_json::from_slice(&second).map_err(|_| Fault::Damaged)?;
         let covered = second.windows(SUMS.len()).rposition(|it| it == SUMS);
         let chained = match (link, sums, covered) {
             (None, None, _) => None,
@@ -145,12 +156,50 @@ impl Head {
             }),
             _ => return Err(Fault::Damaged),
         };
+        let covered = second
+            .windows(CHECKSUM.len())
+            .rposition(|it| it == CHECKSUM);
+        let checksum = checksum.zip(covered.map(|end| [&first, &second[..end]].concat()));
+
         Ok(Self {
             label,
             chained,
+            checksum,
             is_compressed,
             bytes: (first.len() + second.len()) as u64,
         })
+    }
+
+    /// Whether [`Self::check`] can find damage.
+    #[must_use]
+    pub const fn has_checksum(&self) -> bool {
+        self.chained.is_some() || self.checksum.is_some()
+    }
+
+    /// Whether a file of this length lacks a part that a restore needs.
+    #[must_use]
+    pub fn is_cut_at(&self, length: u64) -> bool {
+        let sealed = self.checksum.as_ref().map_or(0, |(sum, _)| sum.bytes);
+        length < self.index_offset().saturating_add(sealed)
+    }
+
+    /// Checks the sealed part, which `input` continues with, without a key.
+    ///
+    /// # Errors
+    /// [`Fault::Cut`], [`Fault::Damaged`], an error of `input`, or [`Fault::Closed`] if the file has no checksum.
+    pub fn check(&self, mut input: impl Read) -> io::Result<()> {
+        if let Some(chained) = &self.chained {
+            return chained.check(input);
+        }
+        let (sum, covered) = self.checksum.as_ref().ok_or(Fault::Closed(
+            "this backup has no checksums: add --identity or --passphrase-file to verify it by decrypting it",
+        ))?;
+
+        io::copy(&mut Checked::new(&mut input, covered, sum), &mut io::sink())?;
+        match input.read(&mut [0])? {
+            0 => Ok(()),
+            _ => Err(Fault::Damaged.into()),
+        }
     }
 }
 
@@ -166,15 +215,20 @@ fn write_head(out: &mut dyn Write, label: &Label, link: Option<&Link>) -> io::Re
         label: label.clone(),
         link: link.cloned(),
         sums: None,
+        checksum: None,
     };
     serde_json::to_writer(&mut head, &line)?;
-    if link.is_some() {
-        // The closing brace follows the checksums.
-        head.pop();
-    }
+    // The closing brace follows the checksums.
+    head.pop();
     out.write_all(&head)?;
-    let blanks = if link.is_some() { SUMS_BYTES } else { 0 };
-    writeln!(out, "{:blanks$}", "")?;
+
+    // A stream gets no checksum, so a label without a link must be complete as it is.
+    let (end, width) = match (link, version) {
+        (Some(_), _) => ("", SUMS_BYTES),
+        (None, VERSION) => ("}", SUMS_BYTES),
+        (None, _) => ("}", 0),
+    };
+    writeln!(out, "{end:width$}")?;
     Ok(head)
 }
 

@@ -13,7 +13,7 @@ use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 use crate::age::{Lock, Sealer, seal};
 use crate::chain::{Hashing, Known, Link, Parent, Sums, recipients};
 use crate::chunks::Encoder;
-use crate::{COMPRESSED_SINCE, PIECE_BYTES, SUMS, SUMS_BYTES, write_head};
+use crate::{CHECKSUM, COMPRESSED_SINCE, PIECE_BYTES, SUMS, SUMS_BYTES, write_head};
 
 /// Higher levels take twice the time to save a few percent.
 const LEVEL: Compression = Compression::new(2);
@@ -109,6 +109,9 @@ impl<'a, W: Write> Writer<'a, W> {
             let text = [SUMS, &serde_json::to_vec(&sums)?, b"}"].concat();
             debug_assert!(text.len() <= SUMS_BYTES);
             end = Some((body.covered.len() as u64, text));
+        } else if body.contents.label.level >= COMPRESSED_SINCE {
+            let text = [CHECKSUM, &serde_json::to_vec(&sum)?, b"}"].concat();
+            end = Some((body.covered.len() as u64, text));
         }
         rest.flush()?;
         let written = Written {
@@ -195,7 +198,7 @@ impl<W: Write> std::fmt::Debug for Writer<'_, W> {
 }
 
 impl Written {
-    /// Completes the label of a file that is part of a chain.
+    /// Writes the checksums into the label.
     ///
     /// # Errors
     /// Any error of `file`.

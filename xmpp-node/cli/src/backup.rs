@@ -55,7 +55,7 @@ pub(super) struct BackupCommand {
     #[arg(required = true)]
     place: Option<Place>,
     /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted, unless a retained
-    /// incremental backup depends on them. The new backup is always kept.
+    /// incremental backup depends on them. Damaged backups do not count. The new backup is always kept.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
     /// Write only what has changed since the newest backup in the directory or bucket. A restore then needs all files
@@ -91,8 +91,8 @@ enum Other {
     },
     /// Verify a backup and its chain, or all backups in a directory or S3 bucket.
     ///
-    /// Without the passphrase or key, only the checksums of backups created with --incremental are checked. The exit
-    /// code is 1 if a backup is missing, damaged or unchecked.
+    /// Without the passphrase or key, only the checksums are checked. The exit code is 1 if a backup is missing,
+    /// damaged or unchecked.
     Verify(VerifyCommand),
     /// Extract the domain CA from a backup as domain-ca.crt and domain-ca.key.
     Ca {

@@ -168,3 +168,21 @@ fn every_changed_or_missing_byte_is_noticed_without_a_key() -> io::Result<()> {
     known(&[&[&file[..], b"x"].concat()]).expect_err("it is too long");
     Ok(())
 }
+
+#[test]
+fn a_file_outside_a_chain_is_checked_without_a_key_too() -> io::Result<()> {
+    let check = |mut file: &[u8]| -> io::Result<()> { Head::read(&mut file)?.check(file) };
+    let file = write(&keys(), 6, None, &rest(&[b"a"], b"state"))?;
+    check(&file)?;
+    assert!(!head(&file)?.is_cut_at(file.len() as u64));
+    assert!(head(&file)?.is_cut_at(file.len() as u64 - 1));
+
+    for at in 0..file.len() {
+        let mut changed = file.clone();
+        changed[at] ^= 1;
+        assert!(check(&changed).is_err(), "byte {at}");
+        assert!(check(&file[..at]).is_err(), "length {at}");
+    }
+    check(&[&file[..], b"x"].concat()).expect_err("it is too long");
+    Ok(())
+}

@@ -15,7 +15,7 @@ use super::progress::Meter;
 use super::shown::printable;
 
 /// Enough for hourly backups and a weekly full one.
-const MAX_FILES: usize = 200;
+pub(super) const MAX_FILES: usize = 200;
 /// A restore keeps the chunks of all states in a temporary file.
 const MAX_GROWTH: u64 = 8;
 /// The chunks that any chain may have.
@@ -75,10 +75,7 @@ impl Member {
     /// Reads the whole sealed part, and compares its checksum.
     pub(super) fn check(&self, location: &Location, meter: &Meter) -> io::Result<()> {
         let (mut input, _) = location.read(&self.name, 0, meter)?;
-        Head::read(&mut input)?
-            .chained
-            .ok_or(Fault::Damaged)?
-            .check(input)
+        Head::read(&mut input)?.check(input)
     }
 
     /// Checks the index, and with it the label and the length of the file.

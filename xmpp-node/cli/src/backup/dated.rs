@@ -1,6 +1,6 @@
 //! The names that `xmpp backup` gives to the files in a folder or bucket: `xmpp-20261221T101500Z-<cluster id>.backup`.
 //! An incremental backup also has the time of its parent: `xmpp-20261222T101500Z-<cluster id>.after-20261221T101500Z.backup`. So
-//! pruning needs only the names. Pure.
+//! the names show which files a backup needs. Pure.
 //!
 //! The id keeps clusters apart. If somebody starts an empty cluster in the place of a lost one, its backups go to the same
 //! folder, and never displace those of the lost one.

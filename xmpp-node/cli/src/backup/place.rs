@@ -143,7 +143,11 @@ impl Source {
         })
     }
 
-    fn newest<'a>(&self, names: &'a [String]) -> Result<(&'a str, Vec<Warning>), Failure> {
+    /// The backup that a directory or bucket with these files stands for.
+    pub(super) fn newest<'a>(
+        &self,
+        names: &'a [String],
+    ) -> Result<(&'a str, Vec<Warning>), Failure> {
         let (place, cluster) = (&self.place, self.cluster.as_deref());
         match (choose(names, cluster, Timestamp::now()), cluster) {
             (Some(choice), _) => Ok((choice.name, choice.doubts)),

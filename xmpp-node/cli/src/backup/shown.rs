@@ -158,15 +158,8 @@ impl Shown {
 
     /// Writes one line about the backup into the file that [`REPORT`] names, if it names one.
     pub(super) fn report(&mut self) {
-        let Some(file) = std::env::var_os(REPORT).filter(|file| !file.is_empty()) else {
-            return;
-        };
-        if let Err(error) = std::fs::write(&file, self.line()) {
-            self.warnings.push(Warning {
-                problem: format!("{REPORT}: {}: {error}", file.display()),
-                fix: "specify a file that this user can write".to_owned(),
-            });
-        }
+        let written = write_report(&self.line());
+        self.warnings.extend(written.err());
     }
 
     fn kind(&self) -> Option<String> {
@@ -214,6 +207,17 @@ impl Shown {
         line.extend(self.usable_accounts.as_ref().map(Usable::clause));
         line + "\n"
     }
+}
+
+/// Writes a line into the file that [`REPORT`] names, if it names one.
+pub(super) fn write_report(line: &str) -> Result<(), Warning> {
+    let Some(file) = std::env::var_os(REPORT).filter(|file| !file.is_empty()) else {
+        return Ok(());
+    };
+    std::fs::write(&file, line).map_err(|error| Warning {
+        problem: format!("{REPORT}: {}: {error}", file.display()),
+        fix: "specify a file that this user can write".to_owned(),
+    })
 }
 
 /// A foreign text without the characters that steer a terminal.

@@ -133,7 +133,7 @@ async fn a_folder_keeps_the_newest_backups_and_all_other_files() {
         .into_iter()
         .chain(["xmpp-20261219T100000Z-c1.backup"])
     {
-        fs::write(folder.join(name), "an older one").expect("written");
+        text(&dir, &backup("", &folder.join(name))).await;
     }
     let named = |line: &str| line.replace("AT", dir.path().to_str().expect("UTF-8"));
     let recipient = text(&dir, &named("backup key AT/key")).await;

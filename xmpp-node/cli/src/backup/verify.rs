@@ -1,6 +1,6 @@
 //! `xmpp backup verify` checks a backup with the files that it needs, or all backups of a directory or bucket.
 //!
-//! The files of a chain have checksums in clear, which find accidental damage without a key. With the key, each file is also decrypted,
+//! Most files have checksums in clear, which find accidental damage without a key. With the key, each file is also decrypted,
 //! which authenticates it, and its state is rebuilt from the chain.
 
 use std::collections::BTreeMap;
@@ -11,14 +11,15 @@ use serde::Serialize;
 use xmpp_backup::age::{Key, Kind};
 use xmpp_backup::chain::Known;
 use xmpp_backup::{Fault, Locked, Replay};
+use xmpp_node_client::progress::say;
 
 use super::chain::{self, Broken, Member};
 use super::location::Location;
 use super::place::{Chosen, Source};
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
-use super::shown::printable;
-use super::{blocking, local};
+use super::shown::{printable, write_report};
+use super::{blocking, is_on, local};
 use crate::{Answer, Failure, Output};
 
 const STEP: &str = "verifying";
@@ -27,6 +28,9 @@ const STEP: &str = "verifying";
 pub(super) struct VerifyCommand {
     #[command(flatten)]
     source: Source,
+    /// In a directory or bucket, verify only the newest backup and its chain [env: XMPP_BACKUP_VERIFY_NEWEST=true].
+    #[arg(long)]
+    newest: bool,
     #[command(flatten)]
     open: OpenWith,
     #[command(flatten)]
@@ -64,7 +68,10 @@ impl VerifyCommand {
     pub(super) async fn execute(self, output: Output) -> Result<Answer, Failure> {
         let (meter, with) = (Meter::new(self.progress, output), self.open);
         let report = match self.source.all().await? {
-            Some((location, names)) => {
+            Some((location, mut names)) => {
+                if self.newest || is_on("XMPP_BACKUP_VERIFY_NEWEST") {
+                    names = vec![self.source.newest(&names)?.0.to_owned()];
+                }
                 blocking(move || Report::of_files(&location, &names, &with, &meter)).await?
             }
             None => {
@@ -72,6 +79,13 @@ impl VerifyCommand {
                 blocking(move || Report::of_one(&chosen, &with, &meter)).await?
             }
         };
+
+        if let Err(warning) = write_report(&report.line()) {
+            say(format_args!(
+                "Warning: {}\nFix: {}\n",
+                warning.problem, warning.fix
+            ));
+        }
         let mut answer = Answer::of(output, &report, || report.text())?;
         answer.found = report.failed() > 0;
         Ok(answer)
@@ -86,7 +100,12 @@ impl Report {
             .map_err(|error| local(name.as_ref(), &error))?;
         let mut report = Self::default();
         let file = match (Locked::read(input), &chosen.file) {
-            (Ok(file), Some((location, name))) if file.head.chained.is_some() => {
+            (Ok(file), Some((location, name)))
+                if file.head.chained.is_some()
+                    || (file.head.has_checksum()
+                        && !with.is_given()
+                        && file.kind() == Kind::Recipients) =>
+            {
                 return Self::of_files(location, std::slice::from_ref(name), with, meter);
             }
             (Ok(file), _) => file,
@@ -201,6 +220,25 @@ impl Report {
             .count()
     }
 
+    /// The result in one line. The oldest file with a problem is the cause of the others.
+    fn line(&self) -> String {
+        let (count, failed) = (self.backups.len(), self.failed());
+        if let Some((name, verdict)) = self.backups.iter().find(|it| it.1.status != Status::Ok) {
+            let problem = verdict.problem.as_deref().unwrap_or("the file is missing");
+            return format!(
+                "{failed} of {count} backup(s) failed verification: {name}: {problem}\n"
+            );
+        }
+
+        let newest = self.backups.keys().next_back().map_or("", String::as_str);
+        let result = if self.decrypted {
+            "can be decrypted"
+        } else {
+            "have correct checksums"
+        };
+        format!("{count} backup(s) up to {newest} {result}\n")
+    }
+
     fn text(&self) -> String {
         let mut text = String::new();
         for (name, Verdict { status, problem }) in &self.backups {
@@ -239,13 +277,7 @@ fn check(
     meter: &Meter,
 ) -> io::Result<()> {
     let Some(key) = key else {
-        return match member.head.chained {
-            Some(_) => member.check(location, meter),
-            None => Err(Fault::Closed(
-                "this backup has no checksums: add --identity or --passphrase-file to verify it by decrypting it",
-            )
-            .into()),
-        };
+        return member.check(location, meter);
     };
     let mut file = member.locked(location, meter)?.open(key)?;
     match replay {

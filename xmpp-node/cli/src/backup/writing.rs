@@ -4,11 +4,12 @@
 //! that fails never replaces a good one, and never counts as one of those that are kept. If the
 //! command is killed, its next run removes the incomplete file.
 //!
-//! Once the backup is stored, the command has succeeded. What fails after that is a warning, since a job that fails is run
+//! Once a usable backup is stored, the command has succeeded. What fails after that is a warning, since a job that fails is run
 //! again, and would store the same backup several times.
 
 mod job;
 mod space;
+mod usable;
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, IsTerminal as _};
@@ -68,7 +69,7 @@ pub(super) async fn write(
                     into_bucket(&location, bucket, folder, policy, job).await?
                 }
             };
-            stored.prune(&location, policy.keep).await;
+            stored.prune(&location, policy.keep, meter).await?;
             stored
         }
         (None, Place::Bucket { .. }) => {
@@ -198,6 +199,7 @@ async fn into_folder<'a>(
         path: folder,
         cluster,
         keep,
+        meter: job.meter,
     };
     let mut removed = Vec::new();
     let made = making_space(&folder, &mut removed, attempt).await;

@@ -11,12 +11,16 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
 
 use super::space::Unwritten;
+use super::usable::unusable;
 use crate::Failure;
 use crate::backup::chain::{self, Previous, Restart};
 use crate::backup::dated::{self, Dated};
 use crate::backup::location::Location;
 use crate::backup::progress::Meter;
 use crate::backup::{Shown, Warning, blocking, ca};
+
+const REPAIR: &str =
+    "run `xmpp backup verify` on the directory or bucket, and replace or delete the damaged files";
 
 pub(super) struct Job<'a> {
     pub(super) client: &'a AdminClient,
@@ -31,6 +35,8 @@ pub(super) struct Stored {
     /// Its name in a directory or bucket.
     name: String,
     pub(super) shown: Shown,
+    /// Pruning has found that it depends on a damaged file.
+    has_broken_chain: bool,
 }
 
 impl<'a> Job<'a> {
@@ -145,7 +151,11 @@ impl<'a> Job<'a> {
                 Some("the previous chain is broken".to_owned())
             }
         };
-        Stored { name, shown }
+        Stored {
+            name,
+            shown,
+            has_broken_chain: false,
+        }
     }
 
     fn previous(&self) -> Option<&Previous> {
@@ -154,26 +164,63 @@ impl<'a> Job<'a> {
 }
 
 impl Stored {
-    /// Removes the surplus backups beside this one.
-    pub(super) async fn prune(&mut self, location: &Location, keep: Option<usize>) {
-        if let Err(failure) = self.remove_surplus(location, keep).await {
+    /// Removes the surplus backups beside this one. Fails only if this one cannot be restored.
+    pub(super) async fn prune(
+        &mut self,
+        location: &Location,
+        keep: Option<usize>,
+        meter: &Meter,
+    ) -> Result<(), Failure> {
+        if let Err(failure) = self.remove_surplus(location, keep, meter).await {
             let error = failure.as_error();
             self.shown.warnings.push(Warning {
                 problem: format!("older backups were not removed: {}", error.message),
                 fix: error.fix.unwrap_or_default(),
             });
         }
+
+        if self.has_broken_chain {
+            let problem = format!(
+                "{} cannot be restored, because it needs a damaged file",
+                self.name
+            );
+            return Err(Failure::refused(problem, REPAIR));
+        }
+        Ok(())
     }
 
     async fn remove_surplus(
         &mut self,
         location: &Location,
         keep: Option<usize>,
+        meter: &Meter,
     ) -> Result<(), Failure> {
         let (Some(new), names) = (Dated::read(&self.name), location.names().await?) else {
             return Ok(());
         };
-        let others = dated::others(&names, new, keep);
+        let mut others = dated::others(&names, new, keep);
+        if let Some(keep) = keep.filter(|_| !others.surplus.is_empty()) {
+            let (location, listed, name, meter) = (
+                location.clone(),
+                names.clone(),
+                self.name.clone(),
+                meter.clone(),
+            );
+            let found =
+                blocking(move || Ok(uncounted(&location, &listed, &name, keep, &meter))).await?;
+            others = dated::others(&names, new, Some(keep + found.len()));
+            self.has_broken_chain = new.parent.is_some() && found.contains(&self.name);
+            self.shown
+                .warnings
+                .extend((!found.is_empty()).then(|| Warning {
+                    problem: format!(
+                        "--keep does not count these backups, because they cannot be restored: {}",
+                        dated::listed(&dated::newest_first(&found))
+                    ),
+                    fix: REPAIR.to_owned(),
+                }));
+        }
+
         if !others.later.is_empty() {
             self.shown.warnings.push(Warning {
                 problem: format!(
@@ -191,6 +238,25 @@ impl Stored {
         }
         Ok(())
     }
+}
+
+/// The backups up to the `new` one that must stay in addition to `keep`, because they are unusable.
+fn uncounted(
+    location: &Location,
+    names: &[String],
+    new: &str,
+    keep: usize,
+    meter: &Meter,
+) -> Vec<String> {
+    let Some(new) = Dated::read(new) else {
+        return Vec::new();
+    };
+    let mut backups = dated::own(names, new.cluster);
+    backups.retain(|it| *it < new);
+    backups.insert(0, new);
+
+    let found = unusable(location, &backups, keep, meter);
+    found.iter().map(|it| it.name.to_owned()).collect()
 }
 
 fn parent(written: &Written) -> Option<&Parent> {

@@ -1,22 +1,23 @@
 //! Frees space in a folder that cannot take one more backup.
 //!
-//! Only those backups go early that `--keep` would remove after the new one, and only while a newer one stays that begins as a backup
-//! does. So a backup that then fails never leaves the folder without one. A chain goes only if no backup that stays needs it.
+//! Only those backups go early that `--keep` would remove after the new one, and only while a newer one stays that can be
+//! restored. So a backup that then fails never leaves the folder without one. A chain goes only if no backup that stays needs it.
 
-use std::fs::{self, File};
-use std::io::{self, BufReader};
+use std::fs;
+use std::io;
 use std::path::Path;
 use std::time::Duration;
 
 use bytesize::ByteSize;
 use tokio::time::sleep;
-use xmpp_backup::Locked;
 use xmpp_node_api::admin::ErrorCode;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::ClientError;
 
+use super::usable::unusable;
 use crate::Failure;
-use crate::backup::location::files;
+use crate::backup::location::{Location, files};
+use crate::backup::progress::Meter;
 use crate::backup::{dated, local};
 
 /// How long a node may take to notice that a backup was broken off: so many times [`BUSY_PERIOD`].
@@ -71,6 +72,7 @@ pub(super) struct Folder<'a> {
     pub(super) path: &'a Path,
     pub(super) cluster: &'a str,
     pub(super) keep: usize,
+    pub(super) meter: &'a Meter,
 }
 
 impl Folder<'_> {
@@ -90,10 +92,7 @@ impl Folder<'_> {
     fn free(&self, removed: &mut Vec<String>) -> Result<(), Failure> {
         let names = files(self.path).map_err(|error| local(self.path, &error))?;
         let own = dated::made_by(&names, self.cluster, Timestamp::now());
-        let Some(readable) = own.iter().position(|it| self.is_readable(it.name)) else {
-            return Ok(());
-        };
-        let old = own.get(self.keep.saturating_sub(1).max(readable + 1)..);
+        let old = own.get(self.staying() + self.unusable(&own).len()..);
         for name in dated::removable(&dated::own(&names, self.cluster), old.unwrap_or_default()) {
             let path = self.path.join(name);
             fs::remove_file(&path).map_err(|error| local(&path, &error))?;
@@ -124,7 +123,12 @@ impl Folder<'_> {
                 bytes(&others)
             );
         }
+        let damaged = self.unusable(&own);
         let fix = match own.len() {
+            _ if !damaged.is_empty() => format!(
+                "enlarge the volume, or delete the backups that cannot be restored: {}",
+                dated::listed(&damaged)
+            ),
             _ if own.iter().any(|it| it.parent.is_some()) => {
                 "enlarge the volume, or lower --keep (`spec.backup.keep` on Kubernetes): the volume must have space for at least \
                  two chains (a chain is a full backup and its incremental backups)".to_owned()
@@ -143,10 +147,14 @@ impl Folder<'_> {
         fs::metadata(self.path.join(name)).map_or(0, |it| it.len())
     }
 
-    /// Only the key could show more.
-    fn is_readable(&self, name: &str) -> bool {
-        File::open(self.path.join(name))
-            .is_ok_and(|file| Locked::read(Box::new(BufReader::new(file))).is_ok())
+    /// How many usable backups stay while the new one is written.
+    fn staying(&self) -> usize {
+        self.keep.saturating_sub(1).max(1)
+    }
+
+    fn unusable<'a>(&self, own: &[dated::Dated<'a>]) -> Vec<dated::Dated<'a>> {
+        let location = Location::Directory(self.path.to_owned());
+        unusable(&location, own, self.staying(), self.meter)
     }
 }
 
@@ -199,6 +207,7 @@ mod tests {
             &format!("backup --recipient {} {}", key.recipient(), good.display()),
         )
         .await;
+        let meter = Meter::new(Default::default(), crate::Output::Json);
         let name = |year, cluster| format!("xmpp-{year}0101T000000Z-{cluster}.backup");
         for (keep, damaged, expected) in [
             (9, &[][..], &[][..]),
@@ -206,6 +215,7 @@ mod tests {
             (2, &[], &[2001, 2002, 2003]),
             (1, &[], &[2001, 2002, 2003]),
             (2, &[2004, 2003], &[2001]),
+            (3, &[2003], &[2001]),
             (1, &[2004, 2003, 2002, 2001], &[]),
         ] {
             let backups = tempfile::tempdir()?;
@@ -230,6 +240,7 @@ mod tests {
                     path,
                     cluster: "c1",
                     keep,
+                    meter: &meter,
                 },
                 Vec::new(),
             );
