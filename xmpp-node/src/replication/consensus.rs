@@ -321,7 +321,7 @@ impl Consensus {
             state_machine,
         )
         .await?;
-        let receiver = snapshot_transfer::Receiver::new(snapshots, reader.clone());
+        let receiver = snapshot_transfer::Receiver::new(snapshots);
         let leadership = watch::Sender::new(Leadership {
             leader: None,
             term: 0,

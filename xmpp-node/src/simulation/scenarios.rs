@@ -82,6 +82,15 @@ fn a_distant_cluster_replaces_a_leader_that_loses_power() {
 
 #[test]
 fn a_new_leader_commits_after_a_few_round_trips_however_long_its_log_is() {
+    commit_after_failover(false);
+}
+
+#[test]
+fn a_new_leader_commits_as_soon_if_its_follower_lacks_an_entry() {
+    commit_after_failover(true);
+}
+
+fn commit_after_failover(is_follower_behind: bool) {
     let mut trial = near();
     trial.traffic = Traffic::Dense;
     let committed = |trial: &Trial, host: usize| {
@@ -100,6 +109,16 @@ fn a_new_leader_commits_after_a_few_round_trips_however_long_its_log_is() {
     trial.pass(3000);
     let former = trial.leader();
     let before = committed(&trial, former);
+    for host in &mut trial.world.hosts {
+        host.has_slow_syncs = false;
+    }
+    if is_follower_behind {
+        trial.cause(Fault::OneLink, former, 8000);
+        let node = trial.world.hosts[former].node().expect("it runs");
+        node.streams.proposals.propose(&Command::NodeUp);
+        trial.pass(200);
+    }
+
     trial.cause(Fault::Killed, former, 8000);
     let leads = |trial: &Trial, host: &usize| {
         let node = trial.world.hosts[*host].node();

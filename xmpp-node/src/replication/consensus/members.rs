@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use xmpp_core::router::{Command, Limits};
@@ -226,9 +226,6 @@ impl Consensus {
 
     /// Lets openraft change the membership. A new leader, and one whose lease has expired, refuses changes for a
     /// moment. Nothing has happened then, so this tries again.
-    ///
-    /// A leader must have committed an entry of its own term first, which openraft does not demand before 0.10.2.
-    /// Otherwise it and an earlier leader could both commit a change of the same configuration, with disjoint quorums.
     pub(super) async fn change<T, A>(&self, ask: impl Fn() -> A) -> Result<(), ConsensusError>
     where
         A: Future<Output = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>>,
@@ -236,13 +233,12 @@ impl Consensus {
         let asking = async {
             loop {
                 self.require_leader()?;
-                if !self.has_committed_in_term() {
-                    sleep(LOOK).await;
-                    continue;
-                }
                 match ask().await {
                     Ok(_) => return Ok(()),
                     Err(error) if error.forward_to_leader().is_some() => {}
+                    Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(
+                        ChangeMembershipError::UncommittedLeaderLog(_),
+                    ))) => {}
                     Err(error) => return Err(ConsensusError::raft(error)),
                 }
                 sleep(LOOK).await;
@@ -250,19 +246,6 @@ impl Consensus {
         };
         let asked = timeout(self.times().patience(CHANGE_TIMEOUT), asking).await;
         asked.unwrap_or(Err(ConsensusError::Timeout))
-    }
-
-    /// Whether an entry of the present term is known to be committed.
-    pub(super) fn has_committed_in_term(&self) -> bool {
-        let term = self
-            .raft
-            .server_metrics()
-            .borrow_watched()
-            .vote
-            .leader_id()
-            .term;
-        let committed = self.raft.data_metrics().borrow_watched().cluster_committed;
-        committed.is_some_and(|entry| entry.leader_id.term == term)
     }
 
     /// Whether this node still is the leader of this term.

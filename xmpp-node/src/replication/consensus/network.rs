@@ -2,7 +2,7 @@
 //!
 //! The other end is in [`super::service`].
 
-mod search;
+mod hint;
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::OptionFuture;
-use futures::{FutureExt as _, Stream, StreamExt, stream};
+use futures::{Stream, StreamExt, stream};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -24,7 +24,7 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 use xmpp_node_api::status::NodeId;
@@ -42,7 +42,7 @@ use super::wire_types::{Appended, Wire};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::peer::{Link, LinkError, Peers, StreamSender};
 use crate::runtime::{lock, ticks};
-use search::Search;
+use hint::Hint;
 
 /// How often to look whether a member is too far behind.
 const LOOK: Duration = Duration::from_secs(1);
@@ -69,7 +69,6 @@ impl Network {
             network: self.clone(),
             target,
             for_heartbeats,
-            search: Search::default(),
         }
     }
 }
@@ -92,7 +91,6 @@ pub(super) struct Client {
     network: Network,
     target: u64,
     for_heartbeats: bool,
-    search: Search,
 }
 
 /// What was sent on a stream of appends.
@@ -276,28 +274,11 @@ impl RaftNetworkV2<TypeConfig> for Client {
                 let send = move |append| self.clone().heartbeat(append);
                 return Ok(input.then(send).boxed());
             }
-            // An append of the search is there at once. Others may take long, and the stream must not wait for them.
-            let mut input = input.fuse();
-            let first = input.next().now_or_never().flatten();
-            if let Some(append) = &first
-                && let Some(last) = self.skips(append).await
-            {
-                return Ok(stream::iter([Ok(Ok(Some(last)))]).boxed());
-            }
-            let (this, input) = (&*self, stream::iter(first).chain(input));
-            let opened = self
-                .link()
-                .and_then(|link| link.stream(rpc::APPENDS).map_err(unreachable));
-            let (sender, receiver) = match opened {
-                Ok(ends) => ends,
-                Err(error) => {
-                    // openraft waits between attempts only if a stream was opened. Without this pause, one member that
-                    // is gone would keep the leader's only thread busy, and heartbeats to the others would come too
-                    // late.
-                    sleep(BACKOFF).await;
-                    return Err(error);
-                }
-            };
+
+            let (sender, receiver) = self.link()?.stream(rpc::APPENDS).map_err(unreachable)?;
+            let this = &*self;
+            let hint = Hint::request(this);
+
             // The task that sends ends with the stream of answers, which holds its handle. If the peer is silent, the
             // link ends, and both with it.
             let sent = Arc::new(Sent::new(self.network.lagging.window_bytes()));
@@ -308,10 +289,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let mut look = ticks::every(LOOK);
             // The first tick comes at once, before the member could confirm anything.
             look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));
-            let answers = stream::unfold(Some((receiver, pump, look)), move |state| {
+            let answers = stream::unfold(Some((receiver, pump, look, hint)), move |state| {
                 let sent = Arc::clone(&sent);
                 async move {
-                    let (mut receiver, pump, mut look) = state?;
+                    let (mut receiver, pump, mut look, hint) = state?;
                     let answer = loop {
                         tokio::select! {
                             biased;
@@ -332,11 +313,14 @@ impl RaftNetworkV2<TypeConfig> for Client {
                     };
                     lock(&sent.unanswered).pop_front();
                     let term = sent.term.load(Ordering::Acquire);
-                    let answer = rpc::decode_raft(ANSWER, &answer)
+                    let mut answer = rpc::decode_raft(ANSWER, &answer)
                         .map_err(unreadable)
                         .and_then(|answer| this.judge(term, answer));
+                    if let (Some(hint), Ok(answer)) = (hint, &mut answer) {
+                        hint.add_to(answer).await;
+                    }
                     let goes_on = matches!(answer, Ok(Ok(_)));
-                    Some((answer, goes_on.then_some((receiver, pump, look))))
+                    Some((answer, goes_on.then_some((receiver, pump, look, None))))
                 }
             });
             let answers: BoxStream<'s, _> = Box::pin(answers);

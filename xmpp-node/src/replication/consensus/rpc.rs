@@ -38,7 +38,7 @@ pub(super) const JOIN_WITH_BUILD: u8 = 11;
 pub(super) const MEMBERSHIP_CHECK: u8 = 12;
 /// Request: a random number of the process, see [`super::membership_check`].
 pub(super) const PROCESS: u8 = 13;
-/// Request: where the log of the other node ends, see [`super::survivors`].
+/// Request: where the log of the other node ends, see [`super::survivors`] and [`super::network`].
 pub(super) const END: u8 = 14;
 /// Message: a chunk of commands for the leader, see [`super::batching`].
 pub(super) const CHUNK: u8 = 16;

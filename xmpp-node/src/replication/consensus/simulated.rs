@@ -37,6 +37,19 @@ impl Consensus {
             && !self.has_committed_in_term()
     }
 
+    /// Whether an entry of the present term is known to be committed.
+    fn has_committed_in_term(&self) -> bool {
+        let term = self
+            .raft
+            .server_metrics()
+            .borrow_watched()
+            .vote
+            .leader_id()
+            .term;
+        let committed = self.raft.data_metrics().borrow_watched().cluster_committed;
+        committed.is_some_and(|entry| entry.leader_id.term == term)
+    }
+
     /// Commands arrive that a member sent before it died.
     pub(crate) fn hear_late(&self, chunk: Vec<Bytes>) {
         if self.raft.is_leader() {

@@ -15,7 +15,6 @@ use tokio::time::Instant;
 use tracing::warn;
 use xmpp_node_api::status::IncomingSnapshot;
 
-use super::log::LogReader;
 use super::rpc::{self, Unreadable};
 use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
 use super::state_machine::run_blocking;
@@ -109,7 +108,6 @@ fn timeout(end: u64, total: u64) -> Duration {
 #[derive(Debug)]
 pub(super) struct Receiver {
     store: Arc<SnapshotStore>,
-    log: LogReader,
     partial: Arc<Mutex<Option<Partial>>>,
     /// The progress, and when the last piece arrived. It has its own lock, since that of `partial` is held during writes.
     progress: Mutex<Option<(IncomingSnapshot, Instant)>>,
@@ -134,10 +132,9 @@ struct Partial {
 
 impl Receiver {
     /// A receiver that writes the pieces into the directory of `store`.
-    pub(super) fn new(store: Arc<SnapshotStore>, log: LogReader) -> Self {
+    pub(super) fn new(store: Arc<SnapshotStore>) -> Self {
         Self {
             store,
-            log,
             partial: Arc::default(),
             progress: Mutex::default(),
         }
@@ -172,12 +169,7 @@ impl Receiver {
             Ok(Collected::Whole(vote, snapshot)) => {
                 note(snapshot.snapshot.len(), snapshot.snapshot.len());
                 let installed = raft.install_full_snapshot(vote, snapshot).await;
-                // If the log has these entries already, openraft skips the snapshot. Its answer confirms them, but they
-                // may still be on their way to the disk.
-                match (installed, self.log.synced().await) {
-                    (Ok(done), Ok(())) => Taken::Done(done.form()),
-                    _ => Taken::Refused,
-                }
+                installed.map_or(Taken::Refused, |done| Taken::Done(done.form()))
             }
             Ok(Collected::Misfit) => Taken::Refused,
             Err(error) => {
