@@ -5,7 +5,7 @@
 //! - [`raft`]: the settings of openraft, and what it reports about leader and members.
 //! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`wire_types`]: the other values of Raft.
 //! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is taken.
-//! - [`scrubbing`]: how erased text leaves both.
+//! - [`scrubbing`]: how erased text leaves both; [`trash`]: how their space is freed.
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both of their ends.
 //! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the leader.
@@ -90,6 +90,7 @@ mod snapshot_transfer;
 mod survivors;
 mod timers;
 mod times;
+mod trash;
 mod underway;
 mod wire_types;
 

@@ -76,7 +76,6 @@ mod state;
 mod storage;
 #[cfg(test)]
 mod tests;
-mod trash;
 mod writer;
 
 use std::fmt;

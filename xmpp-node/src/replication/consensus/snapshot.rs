@@ -25,9 +25,11 @@ use crate::security::identity::sync_parent;
 
 mod checked;
 mod error;
+mod file;
 
 use checked::{Checked, checksum};
 pub use error::StoreError;
+use file::SnapshotFile;
 
 const MAGIC: [u8; 8] = *b"xmppsnap";
 /// Version of the layout above.
@@ -43,7 +45,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 /// blocks on the disk.
 #[derive(Debug, Clone)]
 pub struct SnapshotData {
-    file: Arc<File>,
+    file: Arc<SnapshotFile>,
     at: u64,
     len: u64,
 }
@@ -100,7 +102,7 @@ impl Read for Cursor {
 /// A snapshot that arrives in pieces. Its file has no name, so it disappears with this value.
 #[derive(Debug)]
 pub struct Incoming {
-    file: File,
+    file: SnapshotFile,
     len: u64,
 }
 
@@ -283,11 +285,14 @@ impl SnapshotStore {
         fs::rename(self.unfinished(), self.path())?;
         File::open(&self.dir)?.sync_all()?;
         let data = SnapshotData {
-            file: Arc::new(file),
+            file: Arc::new(SnapshotFile::new(file)),
             at: CRC_END as u64 + before,
             len,
         };
-        *self.lock() = Some((meta.clone(), data.clone()));
+        let replaced = self.lock().replace((meta.clone(), data.clone()));
+        if let Some((_, replaced)) = replaced {
+            replaced.file.set_deleted();
+        }
         Ok((meta.clone(), data))
     }
 
@@ -303,7 +308,9 @@ impl SnapshotStore {
             path: path.clone(),
             source,
         };
-        let file = match File::open(&path) {
+        // Only a writable file can be freed in steps once it is replaced.
+        let writable = OpenOptions::new().read(true).write(true).open(&path);
+        let file = match writable.or_else(|_| File::open(&path)) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(source) => return Err(failed(source)),
@@ -325,7 +332,7 @@ impl SnapshotStore {
         if version != VERSION {
             return Err(damaged());
         }
-        let file = Arc::new(file);
+        let file = Arc::new(SnapshotFile::new(file));
         let part = |at: u64| SnapshotData {
             file: Arc::clone(&file),
             at,
@@ -357,8 +364,9 @@ impl SnapshotStore {
     /// An error of the operating system.
     pub fn incoming(&self) -> io::Result<Incoming> {
         let path = self.dir.join("incoming.tmp");
-        let file = create(&path)?;
+        let file = SnapshotFile::new(create(&path)?);
         fs::remove_file(&path)?;
+        file.set_deleted();
         Ok(Incoming { file, len: 0 })
     }
 

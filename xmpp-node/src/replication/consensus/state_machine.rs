@@ -16,7 +16,7 @@ use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use tokio::time::Instant;
 use tracing::info;
-use xmpp_core::router::Router;
+use xmpp_core::router::{Router, SessionId};
 
 use super::comparison::Samples;
 use super::snapshot::{SnapshotData, SnapshotStore};
@@ -216,24 +216,34 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             last_membership: self.last.membership.clone(),
         };
         let (router, saved) = (std::mem::take(&mut self.router), meta);
-        let (applied, store) = (Arc::clone(&self.applied), Arc::clone(&self.store));
-        let samples = Arc::clone(&self.samples);
-        let (meta, snapshot) = run_blocking(move || {
+        let (store, samples) = (Arc::clone(&self.store), Arc::clone(&self.samples));
+        let ((meta, snapshot), waiting) = run_blocking(move || {
             samples.save();
             let snapshot = store.save(&saved, |out| router.write_snapshot(out))?;
-            // The log drops its entries up to here. Stanzas that still wait in queues would keep their memory alive.
-            if let Some(log_id) = &saved.last_log_id {
-                let sessions: Vec<_> = router.sessions().map(|(id, _)| id).collect();
-                // As long as this clone shares the queues, changing one would copy it.
-                drop(router);
-                for session in sessions {
-                    applied.router_mut().unpin(session, log_id.index);
-                }
-            }
-            Ok(snapshot)
+            let waiting = router.sessions().filter(|(_, it)| !it.queue.is_empty());
+            let waiting: Vec<_> = waiting.map(|(id, _)| id).collect();
+            Ok((snapshot, waiting))
         })
         .await?;
+
+        if let Some(last) = self.last.log_id {
+            unpin(&self.applied, waiting, last.index).await;
+        }
         Ok(SnapshotOf::<TypeConfig, _> { meta, snapshot })
+    }
+}
+
+/// The log drops its entries up to `index`, but stanzas that wait for these sessions would keep
+/// their memory alive. This runs in slices on the serving thread: the router's lock is not fair, so
+/// another thread that takes it in a loop could keep it to itself.
+async fn unpin(applied: &AppliedState, sessions: Vec<SessionId>, index: u64) {
+    let mut deadline = Instant::now() + SLICE;
+    for session in sessions {
+        applied.router_mut().unpin(session, index);
+        if Instant::now() >= deadline {
+            tokio::task::yield_now().await;
+            deadline = Instant::now() + SLICE;
+        }
     }
 }
 

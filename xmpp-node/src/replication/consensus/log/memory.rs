@@ -8,12 +8,15 @@ use std::ops::{Bound, RangeBounds};
 
 use openraft::LogIdOptionExt as _;
 
+use super::super::trash::in_background;
 use super::super::types::{Entry, LogId, Payload};
 use super::error::Damage;
 use super::state::State;
 
 /// Bytes that each entry counts besides its payload: the entry itself, its framing, the allocator's overhead.
 const ENTRY_OVERHEAD: u64 = 128;
+/// Freeing more bytes of entries than this would delay the serving thread by milliseconds.
+const LARGE_PURGE: u64 = 16 << 20;
 
 /// Entries and state of the log.
 #[derive(Debug, Default)]
@@ -60,11 +63,17 @@ impl Memory {
     /// Drops the entries up to and including `upto`.
     pub(super) fn purge(&mut self, upto: LogId) {
         self.state.purge(upto);
-        let drop = self.position(self.state.purged.next_index());
-        if let Some(last) = drop.checked_sub(1).and_then(|last| self.entries.get(last)) {
-            self.base = last.end;
+        let count = self.position(self.state.purged.next_index());
+        let bytes = self.start_of(count) - self.base;
+        self.base += bytes;
+
+        if bytes < LARGE_PURGE {
+            self.entries.drain(..count);
+        } else {
+            let kept = self.entries.split_off(count);
+            let purged = std::mem::replace(&mut self.entries, kept);
+            in_background(move || drop(purged));
         }
-        self.entries.drain(..drop);
     }
 
     /// The entries of a range, as far as they are held.
@@ -148,6 +157,10 @@ pub(super) fn weight(entry: &Entry) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::mpsc;
+    use std::thread::{self, ThreadId};
+
+    use bytes::Bytes;
     use openraft::testing::{blank_ent, log_id};
 
     use super::super::super::types::{Batch, TypeConfig};
@@ -198,6 +211,36 @@ mod tests {
         memory.purge(log_id::<TypeConfig>(2, 1, 20));
         assert_eq!(memory.bytes_since(None), 0);
         assert_eq!(memory.state.next_index(), Some(21));
+    }
+
+    /// Reports the thread that frees it.
+    struct Traced(Vec<u8>, mpsc::Sender<ThreadId>);
+
+    impl AsRef<[u8]> for Traced {
+        fn as_ref(&self) -> &[u8] {
+            &self.0
+        }
+    }
+
+    impl Drop for Traced {
+        fn drop(&mut self) {
+            let _ = self.1.send(thread::current().id());
+        }
+    }
+
+    #[test]
+    fn a_large_purge_is_freed_by_another_thread() {
+        let (mut memory, (sender, freed)) = (filled(), mpsc::channel());
+        let bytes = Bytes::from_owner(Traced(vec![0; LARGE_PURGE as usize], sender));
+        let mut large = batch(10, 0);
+        large.payload = Payload::Normal(Batch(bytes));
+        memory.push(large).expect("follows");
+        memory.push(batch(11, 0)).expect("follows");
+
+        memory.purge(log_id::<TypeConfig>(1, 1, 10));
+        assert_ne!(freed.recv().expect("is freed"), thread::current().id());
+        assert_eq!(indices(&memory.range(&..)), [11]);
+        assert_eq!(memory.bytes_since(None), ENTRY_OVERHEAD);
     }
 
     #[test]

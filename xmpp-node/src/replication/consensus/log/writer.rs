@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use openraft::LogIdOptionExt as _;
 
 use super::super::encoding;
+use super::super::trash::Trash;
 use super::super::types::LogId;
 use super::error::LogError;
 use super::format::{CLEAN_END, Group};
 use super::recovery::Sealed;
-use super::segment::{Segment, sync_dir};
+use super::segment::{Segment, remove, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
-use super::trash::Trash;
 use super::{FatalHook, LogOptions, SyncedHook};
 use crate::observability::trace::{self, Step};
 
@@ -149,7 +149,7 @@ impl Serving {
                 let settled = self.files.settle(committed, self.unmarked, 0);
                 self.unmarked = false;
                 // There may be no further step for long.
-                self.files.trash = Trash::default();
+                self.files.trash.empty_in_background();
                 (Vec::new(), settled)
             }
             Work::Close { committed } => match self.files.settle(committed, true, CLEAN_END) {
@@ -323,7 +323,11 @@ impl Files {
         let purged_end = self.state.purged.next_index();
         let mut deleted = false;
         while let Some(segment) = self.sealed.pop_front_if(|it| it.live_end <= purged_end) {
-            self.trash.put(&segment.path)?;
+            let file = File::options().write(true).open(&segment.path);
+            remove(&segment.path)?;
+            if let Ok(file) = file {
+                self.trash.put(file);
+            }
             deleted = true;
         }
         if deleted { sync_dir(&self.dir) } else { Ok(()) }

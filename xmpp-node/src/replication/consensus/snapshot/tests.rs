@@ -95,6 +95,25 @@ fn what_was_opened_stays_readable_beside_its_successors() {
 }
 
 #[test]
+fn a_replaced_snapshot_is_freed_in_steps_after_its_last_reader() {
+    let dir = TempDir::new().expect("a temporary directory");
+    let long = vec![7; 5 << 20];
+    save(&SnapshotStore::open(dir.path()).expect("opens"), 5, &long);
+    let store = SnapshotStore::open(dir.path()).expect("opens again");
+    let (_, transfer) = store.load().expect("reads").expect("is there");
+    let watched = File::open(store.path()).expect("opens");
+
+    save(&store, 9, b"nine");
+    assert!(all(&transfer) == long);
+
+    drop(transfer);
+    while watched.metadata().expect("is open").len() > 1 << 20 {
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    }
+    assert_eq!(load(&store), Some((meta(9), Bytes::from_static(b"nine"))));
+}
+
+#[test]
 fn a_snapshot_that_comes_in_pieces_is_whole_and_leaves_no_file() {
     let dir = TempDir::new().expect("a temporary directory");
     let store = SnapshotStore::open(dir.path()).expect("opens");
