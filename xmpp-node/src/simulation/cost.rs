@@ -25,6 +25,32 @@ fn settled(timing: Timing) -> (World, usize) {
 }
 
 #[test]
+fn members_take_their_snapshots_one_after_another() {
+    let _announce = Announce(1);
+    let (mut world, leader) = settled(Timing::default());
+    let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
+    for host in &mut world.hosts {
+        host.has_slow_syncs = false;
+    }
+
+    // One entry in 20 ms, so each index stands for a moment.
+    let mut taken = [0; 3];
+    while taken.contains(&0) {
+        node.streams.proposals.propose(&Command::NodeUp);
+        (0..20).for_each(|_| world.step(false));
+        for (first, host) in taken.iter_mut().zip(&world.hosts) {
+            if *first == 0 {
+                *first = host.node().expect("it runs").consensus.snapshot_index();
+            }
+        }
+    }
+
+    // Without turns, all would begin within one period of the compaction.
+    taken.sort_unstable();
+    assert!(taken[2] - taken[0] > 6, "{taken:?}");
+}
+
+#[test]
 fn a_cluster_at_rest_leaves_heartbeats_out_only_if_its_timeouts_allow_it() {
     let _announce = Announce(1);
     for (election_max, apart) in [(300, 100), (299, 50)] {

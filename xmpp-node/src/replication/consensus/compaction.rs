@@ -1,16 +1,24 @@
 //! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by more if the state is
-//! large. So the log stays bounded, on disk and in memory.
+//! large. So the log stays bounded, on disk and in memory. The members take [turns](turn).
 
-use std::sync::Arc;
+mod turn;
+
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bytes::Bytes;
+use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver as _;
+use tokio::time::{Instant, timeout};
 
-use super::Consensus;
-use super::lagging::{MAX_SHARES, SHARES};
-use crate::runtime::ticks;
+use super::lagging::SHARES;
+use super::{Consensus, rpc};
+use crate::runtime::{lock, ticks};
+use turn::{Need, Phase, Turn};
 
 const PERIOD: Duration = Duration::from_millis(100);
+/// How long another member may take to say whether it goes first.
+const TIMEOUT: Duration = Duration::from_millis(200);
 /// A node that starts applies its log again, and a short entry for a large room takes long. So each stanza that the server
 /// itself has queued counts like so many bytes of log.
 const REPLY_BYTES: u64 = 16;
@@ -21,14 +29,33 @@ const RECORD_BYTES: u64 = 512;
 /// many times the bytes in queues.
 const PER_QUEUED_BYTE: u64 = 16;
 
+/// What other tasks and members share with [`run`].
+#[derive(Debug, Default)]
+pub(super) struct Compaction {
+    turn: Mutex<Turn>,
+    requested: Mutex<Option<u64>>,
+}
+
+impl Compaction {
+    /// Asks for a snapshot that covers this entry, however short the log is.
+    pub(super) fn request(&self, index: u64) {
+        *lock(&self.requested) = Some(index);
+    }
+
+    /// Tells another member how far this one is with its next snapshot.
+    pub(super) fn answer(&self) -> Bytes {
+        rpc::encode(&lock(&self.turn).phase)
+    }
+}
+
 /// Bytes of log after which the next snapshot is due.
 fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
     // The log is in memory, and one recipient that does not read can fill a queue.
     let for_queues = (queued * PER_QUEUED_BYTE).min(SHARES / 2 * configured);
     // Otherwise a busy node with many records would do little else. A slow member may need as much log anyway.
     let worth = (records * RECORD_BYTES + for_queues).clamp(configured, SHARES * configured);
-    // A large snapshot takes long to write, but the log must fit in memory.
-    worth.max((snapshot / 2).min(MAX_SHARES * configured))
+    // At any size, snapshots write at most twice the bytes of the log that they replace.
+    worth.max(snapshot / 2)
 }
 
 /// Compacts the log, until the Raft core ends.
@@ -37,6 +64,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut at_snapshot = (None, 0);
     loop {
         tick.tick().await;
+        let mut is_next = is_next(&consensus).await;
+
         let snapshot = consensus
             .raft
             .data_metrics()
@@ -59,17 +88,55 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             queued,
         );
         if at_snapshot.0 != snapshot {
-            at_snapshot = (snapshot, replies);
+            (at_snapshot, is_next) = ((snapshot, replies), false);
+            *lock(&consensus.compaction.turn) = Turn::default();
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
-        let is_due = consensus.log.bytes_since(snapshot) + work > enough
-            && consensus.comparison.may_compact()
-            && !consensus.lagging.needs_log(snapshot);
-        consensus.lagging.set_replaced(snapshot.filter(|_| is_due));
-        if is_due && consensus.raft.trigger().snapshot().await.is_err() {
+        let grown = consensus.log.bytes_since(snapshot) + work;
+
+        let need = need(&consensus, snapshot, grown, enough);
+        let phase = lock(&consensus.compaction.turn).advance(need, is_next, Instant::now());
+        let writes = phase == Phase::Writing;
+        consensus.lagging.set_replaced(snapshot.filter(|_| writes));
+        if writes && consensus.raft.trigger().snapshot().await.is_err() {
             return;
         }
     }
+}
+
+/// The need for a snapshot after the one that covers the entries up to `snapshot`.
+fn need(consensus: &Consensus, snapshot: Option<u64>, grown: u64, enough: u64) -> Need {
+    let requested = *lock(&consensus.compaction.requested);
+    let is_requested =
+        snapshot < requested && requested <= Some(*consensus.applied.index().borrow());
+    let is_due = (is_requested || grown > enough)
+        && consensus.comparison.may_compact()
+        && !consensus.lagging.needs_log(snapshot);
+
+    match is_due {
+        false => Need::None,
+        true if grown > enough + enough / 2 || consensus.lagging.is_log_full() => Need::Overdue,
+        true => Need::Due,
+    }
+}
+
+/// Whether this member waits for its turn, and no other goes first. It has shown for a whole period
+/// that it waits, so two members that ask at once see each other.
+async fn is_next(consensus: &Consensus) -> bool {
+    if lock(&consensus.compaction.turn).phase != Phase::Waiting {
+        return false;
+    }
+
+    let ask = |id: u64| async move {
+        let link = consensus.peers.link(id).filter(|_| consensus.hears(id))?;
+        // The request's own timeout grows with a slow link, and the log would grow meanwhile.
+        let request = link.request(rpc::TURN, Vec::new(), TIMEOUT);
+        let answer = timeout(TIMEOUT, request).await.ok()?.ok()?;
+        let phase: Phase = rpc::decode("phase", &answer).ok()?;
+        Some(phase.goes_first(id, consensus.local.id))
+    };
+    let answers = join_all(consensus.voters().into_iter().map(ask));
+    !answers.await.contains(&Some(true))
 }
 
 #[cfg(test)]
@@ -83,7 +150,7 @@ mod tests {
             (19, 100_000, 0, 48),
             (95, 500_000, 0, 64),
             (400, 10, 0, 200),
-            (2000, 100_000, 0, 256),
+            (2000, 100_000, 0, 1000),
             (1, 0, 1, 16),
             (16, 0, 16, 32),
         ] {

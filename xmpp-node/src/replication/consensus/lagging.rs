@@ -4,8 +4,8 @@
 //! than they are written would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
 //! leader ends the stream of entries to it. openraft then purges the log, and sends the member a snapshot instead.
 //!
-//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus twice the size of the snapshot, but that part is at most twice
-//! [`MAX_SHARES`] times the setting. A healthy member never reaches it, even after it has received a snapshot: during that transfer
+//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus the size of the snapshot, which counts twice up to
+//! [`DOUBLED_SHARES`] times the setting. A healthy member never reaches it, even after it has received a snapshot: during that transfer
 //! the log grows by much less than the size of the snapshot. The snapshot waits behind the entries that were sent before it, so
 //! [`Lagging::window_bytes`] limits those to a part of the bound.
 //!
@@ -21,11 +21,11 @@ use super::log::LogReader;
 use super::raft::KEPT_ENTRIES;
 use super::snapshot::SnapshotStore;
 
-/// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides twice the snapshot.
+/// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides the snapshot.
 pub(super) const SHARES: u64 = 8;
 
-/// The multiple of `limits.snapshot_log_bytes` to which the log grows between two snapshots of any size.
-pub(super) const MAX_SHARES: u64 = 32;
+/// The multiple of `limits.snapshot_log_bytes` up to which the snapshot counts twice.
+const DOUBLED_SHARES: u64 = 32;
 
 /// Time for the stream of entries to begin after a snapshot was sent.
 const FOLLOWS: Duration = Duration::from_millis(500);
@@ -90,6 +90,11 @@ impl Lagging {
             && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
     }
 
+    /// Whether the log has reached the bound. Only a new snapshot lets the leader shorten it.
+    pub(super) fn is_log_full(&self) -> bool {
+        self.log.bytes_in_memory() > self.bound(self.snapshots.len())
+    }
+
     /// Records the last index of the snapshot that is being replaced, if one is.
     pub(super) fn set_replaced(&self, covered: Option<u64>) {
         self.lock().replaced = covered;
@@ -106,7 +111,7 @@ impl Lagging {
 
     fn bound(&self, snapshot_bytes: u64) -> u64 {
         let configured = self.snapshot_log_bytes;
-        SHARES * configured + 2 * snapshot_bytes.min(MAX_SHARES * configured)
+        SHARES * configured + snapshot_bytes + snapshot_bytes.min(DOUBLED_SHARES * configured)
     }
 
     /// The bytes of entries that may be in flight to one member.

@@ -124,7 +124,7 @@ async fn scrub(consensus: &Consensus) -> Option<()> {
         if consensus.comparison.may_compact() && !consensus.lagging.needs_log(snapshot) {
             match snapshot >= Some(through) {
                 true => consensus.raft.trigger().purge_log(through).await.ok()?,
-                false => consensus.raft.trigger().snapshot().await.ok()?,
+                false => consensus.compaction.request(through),
             }
         }
         // Meanwhile members that are a little behind get these entries, and need no snapshot.

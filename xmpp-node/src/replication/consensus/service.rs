@@ -185,6 +185,7 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::MEMBERSHIP_CHECK => super::membership_check::answer(consensus, from, &body).await,
         rpc::COMPARE if left_behind(consensus, from) => None,
         rpc::COMPARE => super::comparison::answer(consensus, &body),
+        rpc::TURN => Some(consensus.compaction.answer()),
         rpc::END => Some(super::survivors::answer(consensus)),
         rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,
