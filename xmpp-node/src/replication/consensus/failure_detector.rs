@@ -13,7 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
-use xmpp_core::router::{NodeRun, Session};
+use xmpp_core::router::{NodeRun, Router, Session};
 
 use super::{Consensus, rpc};
 
@@ -28,6 +28,48 @@ pub(super) struct FailureDetector {
     /// Since when each member is lost to this leader.
     lost: HashMap<u64, Instant>,
     undecided: bool,
+    vacated: Vacated,
+}
+
+/// The lost runs that were found without sessions, each with its last request at that time. Only a
+/// further request can give it one, so the sessions need not be searched at each tick.
+#[derive(Debug, Default)]
+struct Vacated(HashMap<u64, (u64, u64)>);
+
+impl Vacated {
+    /// The run of `node`, if `search` finds something of it in the state.
+    fn occupied(
+        &mut self,
+        router: &Router,
+        node: u64,
+        search: impl FnOnce(&Router, NodeRun) -> bool,
+    ) -> Option<NodeRun> {
+        let record = router.node(node)?;
+        let (run, last) = (record.run, (record.run, record.last_request));
+        if self.0.get(&node) == Some(&last) {
+            return None;
+        }
+
+        let at = NodeRun { node, run };
+        if search(router, at) {
+            return Some(at);
+        }
+
+        // A bridge that waits for its name gets a session without a further request.
+        let mut waiting = router
+            .contested()
+            .filter_map(|(id, ..)| router.session(id)?.newcomer);
+        if waiting.all(|it| it.at != at) {
+            self.0.insert(node, last);
+        }
+        None
+    }
+}
+
+fn has_sessions(router: &Router, at: NodeRun) -> bool {
+    let receives = |it: &Session| it.route().is_some_and(|it| it.receiver == Some(at));
+    let mut sessions = router.sessions();
+    sessions.any(|(_, it)| it.attached == Some(at) || receives(it))
 }
 
 impl FailureDetector {
@@ -43,16 +85,12 @@ impl FailureDetector {
         let since = |id| (id, self.lost.get(&id).copied().unwrap_or(now));
         self.lost = lost.map(since).collect();
         self.undecided = self.lost.values().any(|since| now - *since < CLOSED);
+        self.vacated.0.retain(|id, _| self.lost.contains_key(id));
+
         let suspect = |(node, since): (&u64, &Instant)| {
             let over = consensus.is_silent(*node) || now - *since >= CLOSED;
             let router = over.then(|| consensus.applied.router())?;
-            let run = router.node(*node)?.run;
-            let at = NodeRun { node: *node, run };
-            let mut sessions = router.sessions();
-            let receives = |it: &Session| it.route().is_some_and(|it| it.receiver == Some(at));
-            sessions
-                .any(|(_, it)| it.attached == Some(at) || receives(it))
-                .then_some(at)
+            self.vacated.occupied(&router, *node, has_sessions)
         };
         self.lost.iter().filter_map(suspect).collect()
     }
@@ -97,5 +135,35 @@ impl Consensus {
     fn is_silent(&self, id: u64) -> bool {
         let last = self.peers.last_heard(id);
         last.is_none_or(|age| age > self.contact.silence())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_core::router::{BatchBuilder, ChunkHeader, Command};
+
+    use super::*;
+
+    #[test]
+    fn a_member_without_sessions_is_searched_again_only_after_a_further_request() {
+        let (mut router, mut vacated) = (Router::new(), Vacated::default());
+        for (index, (run, first)) in (1..).zip([(1, 1), (1, 2), (2, 1)]) {
+            let header = ChunkHeader {
+                node: 7,
+                run,
+                first,
+                count: 1,
+            };
+            let mut batch = BatchBuilder::new(0, 64);
+            batch.chunk(header, &[Command::NodeUp.encode()]);
+            router
+                .apply(index, &batch.finish(), &mut Vec::new())
+                .expect("readable");
+
+            let at = Some(NodeRun { node: 7, run });
+            assert_eq!(vacated.occupied(&router, 7, |_, _| true), at);
+            assert_eq!(vacated.occupied(&router, 7, has_sessions), None);
+            assert_eq!(vacated.occupied(&router, 7, |_, _| true), None);
+        }
     }
 }

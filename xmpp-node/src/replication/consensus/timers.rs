@@ -31,8 +31,10 @@ const PERIOD: Duration = Duration::from_millis(50);
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
 /// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible part of it.
 const PER_SLEEPER: Duration = Duration::from_micros(100);
+/// The same for each other session that waits: a member that fails can leave tens of thousands.
+const PER_AWAKE: Duration = Duration::from_micros(20);
 /// The maximum by which they lengthen it.
-const FOR_SLEEPERS: Duration = Duration::from_secs(2);
+const MAX_POSTPONED: Duration = Duration::from_secs(2);
 /// How long the holder of a name may take to answer when another stream wants the name, besides the way.
 const PROBE: Duration = Duration::from_secs(1);
 /// The state forgets a node that was no member for so long. A node that is just becoming one takes less.
@@ -170,8 +172,9 @@ impl Timers {
             info!(?session, "expires");
             self.decided.push(Command::Expire { session, epoch });
         }
+        let awake = u32::try_from(detached.len()).unwrap_or(u32::MAX);
         match expired.is_empty() {
-            true => FOR_SLEEPERS.min(PER_SLEEPER * sleepers),
+            true => MAX_POSTPONED.min(PER_SLEEPER * sleepers + PER_AWAKE * awake),
             false => Duration::ZERO,
         }
     }
