@@ -88,7 +88,7 @@ impl Pages {
                 changed = leadership.changed() => if changed.is_err() { return },
             }
             if self.shown.receiver_count() > 0 {
-                let html = self.parts();
+                let html = self.parts().await;
                 self.shown.send_if_modified(|shown| {
                     let changed = *shown != html;
                     *shown = html;
@@ -98,12 +98,13 @@ impl Pages {
         }
     }
 
-    fn parts(&self) -> String {
+    async fn parts(&self) -> String {
+        let figures = self.figures().await;
         let status = self.node.status_without_digest();
         let jitsi = self.node.jitsi_details();
         status::parts(
             &status,
-            &self.figures(),
+            &figures,
             &jitsi,
             &self.traffic(),
             now(),
@@ -112,9 +113,12 @@ impl Pages {
         .into_string()
     }
 
-    fn figures(&self) -> Figures {
+    /// They visit all sessions, so another thread counts them in a clone of the state.
+    async fn figures(&self) -> Figures {
         let backup = self.node.capacities.last_backup();
-        Figures::new(&self.node.streams.applied.router(), backup)
+        let router = self.node.streams.applied.router().clone();
+        let counted = tokio::task::spawn_blocking(move || Figures::new(&router, backup));
+        counted.await.unwrap_or_default()
     }
 
     fn traffic(&self) -> MutexGuard<'_, Traffic> {
@@ -128,11 +132,12 @@ async fn page(
     Extension(visitor): Extension<Visitor>,
 ) -> Response {
     pages.node.check_issuers().await;
+    let figures = pages.figures().await;
     let status = pages.node.status_without_digest();
     let jitsi = pages.node.jitsi_details();
     let main = status::main(
         &status,
-        &pages.figures(),
+        &figures,
         &jitsi,
         &pages.traffic(),
         now(),
@@ -148,7 +153,7 @@ async fn events(
 ) -> Response {
     let shown = pages.shown.subscribe();
     // The parts that were rendered last may be old.
-    pages.shown.send_replace(pages.parts());
+    pages.shown.send_replace(pages.parts().await);
     site.events(visitor, live::of(shown, String::clone))
 }
 

@@ -88,10 +88,7 @@ impl Node {
             cluster: router.cluster().to_owned(),
             applied,
             bridges: router.bridges().count() as u64,
-            users: router
-                .users()
-                .filter(|(_, user)| !user.is_temporary())
-                .count() as u64,
+            users: router.lasting_users() as u64,
             waiting: router.queued(),
             // The store may have been switched on a moment ago.
             store: journal(&router)
