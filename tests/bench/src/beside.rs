@@ -62,6 +62,10 @@ pub struct Plan {
     pub company: Size,
     /// Concurrent logins or conversations in [`Part::Day`].
     pub at_once: usize,
+    /// The devices of each person in [`Part::Day`].
+    pub devices: usize,
+    /// Whether one member of our cluster is down during [`Part::Day`].
+    pub member_down: bool,
     /// Whether [`Part::Day`] skips this build.
     pub peers_only: bool,
     /// The maximum duration of [`Part::Day`] or [`Part::Sizing`] on one server.

@@ -271,8 +271,12 @@ impl Server {
     /// Whether each store has synced all records. The peers store a message before they deliver it.
     pub(crate) async fn has_stored_all(&self) -> Result<bool> {
         for lab in self.sides().filter_map(Self::lab) {
-            let stores: Option<Vec<_>> = lab.all().await?.into_iter().map(|it| it.store).collect();
-            let stores = stores.context("a node has no store")?;
+            let mut stores = Vec::new();
+            for node in 0..self.nodes.len() {
+                let store = lab.status(node).await?.store;
+                stores.push(store.context("a node has no store")?);
+            }
+
             let last = stores.iter().map(|store| store.last).max();
             if stores.iter().any(|store| Some(store.cursor) < last) {
                 return Ok(false);
@@ -338,6 +342,24 @@ impl Server {
     pub async fn calm(&self) {
         // A server that stays busy is measured as it is.
         let _ = until("calm", async || self.busy(GLANCE).await < CALM_PERCENT).await;
+    }
+
+    /// Kills the last member of our cluster for good, and waits until the others have a leader.
+    pub(crate) async fn lose_member(&mut self) -> Result<()> {
+        self.nodes.pop();
+        let (lab, left) = (self.lab().context("the cluster is ours")?, self.nodes.len());
+        lab.cluster.kill(left).await;
+
+        let has_leader = async || {
+            for node in 0..left {
+                let leads = lab.metric(node, "xmpp_raft_role{role=\"leader\"}").await;
+                if leads.is_ok_and(|it| it > 0.0) {
+                    return true;
+                }
+            }
+            false
+        };
+        until("a remaining member leads", has_leader).await
     }
 
     /// Kills a node (SIGKILL).

@@ -113,7 +113,7 @@ fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
     ];
     let measure = |(part, figures): (&str, &[&str])| {
         let words = "--messages 12800 --for 500ms --rounds 1 -o json --part";
-        let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
+        let arguments: Vec<&str> = words.split(' ').chain(part.split(' ')).collect();
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
         let runs = list(&report["parts"][0], "runs")?;
         for figure in figures {
@@ -190,7 +190,7 @@ fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
     ];
     std::thread::scope(|scope| {
         let other = scope.spawn(|| measure("sizing", &sizing));
-        measure("day", &day)?;
+        measure("day --devices 2 --member-down", &day)?;
         other.join().ok().context("a panic")?
     })
 }

@@ -28,11 +28,17 @@ pub(super) async fn run(
 ) -> Result<Record> {
     let (company, mut record) = (Company::new(plan.company), Record::new(Part::Day, plan)?);
     record.programs.insert(format!(
-        "{} people{}, a group of {}, {} at a time",
+        "{} people{} with {} device(s), a group of {}, {} at a time{}",
         company.people,
         if plan.company.is_lean { " (lean)" } else { "" },
+        plan.devices,
         company.group,
-        plan.at_once
+        plan.at_once,
+        if plan.member_down {
+            ", one member down"
+        } else {
+            ""
+        },
     ));
     let ours = (!plan.peers_only).then(|| (OURS.to_owned(), Program::Ours(binary)));
     let mut programs = Vec::from_iter(ours);
@@ -49,16 +55,19 @@ pub(super) async fn run(
             let say = |line: &str| say(&format!("day, round {round}, {name}: {line}"));
             let day = async {
                 say("loading the company");
-                let server = match *program {
+                let mut server = match *program {
                     Program::Ours(binary) => Server::ours_of(binary, &company, &say).await?,
                     Program::Peer(peer) => Server::peer_of(peer, &company).await?,
                 };
+                if plan.member_down && server.lab().is_some() {
+                    server.lose_member().await?;
+                }
                 record.programs.insert(server.version.clone());
                 let note = |case: &str, figures: Figures| {
                     say(&format!("{case}: {figures:.1?}"));
                     record.note(case, name, Ok(figures));
                 };
-                measure(&Day::new(&server, &company, plan.at_once, &say), note).await
+                measure(&Day::new(&server, &company, plan, &say), note).await
             };
             let ended = timeout(plan.timeout, day).await;
             if let Err(error) = ended.context("it takes longer than --timeout").flatten() {

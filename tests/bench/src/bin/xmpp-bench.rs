@@ -65,6 +65,12 @@ struct Arguments {
     /// Number of concurrent logins or conversations in the part `day`.
     #[arg(long, value_name = "N", default_value = "32", value_parser = clap::value_parser!(u8).range(1..))]
     at_once: u8,
+    /// Number of devices that each person has online in the part `day`.
+    #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u8).range(1..=3))]
+    devices: u8,
+    /// In the part `day`, kill one of the three members before anybody logs in.
+    #[arg(long, requires = "part")]
+    member_down: bool,
     /// In the part `day`, measure only the servers of `--beside`.
     #[arg(long, requires = "beside")]
     peers_only: bool,
@@ -237,6 +243,8 @@ async fn main() -> ExitCode {
                 is_lean: arguments.lean,
             },
             at_once: arguments.at_once.into(),
+            devices: arguments.devices.into(),
+            member_down: arguments.member_down,
             peers_only: arguments.peers_only,
             timeout: arguments.timeout,
             chat: arguments.chat,

@@ -1,6 +1,7 @@
 //! What people do during the day. It is the same for each server.
 //!
 //! A fixed number of logins or conversations run at a time. Each step begins when the stanzas of the previous one have arrived.
+//! A person writes on the first device. Further ones log in alike, and receive all messages and read markers.
 
 mod login;
 
@@ -14,6 +15,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::ns;
 
 use super::desk::{CAPABILITIES, Counts, Desk, Due, Step};
+use crate::beside::Plan;
 use crate::company::content::{MARKERS, message_id, read_marker, text};
 use crate::company::{Company, Topic, address, room_address, seeded};
 use crate::server::Server;
@@ -32,10 +34,10 @@ pub(super) struct Day<'a> {
     serial: Cell<u64>,
 }
 
-#[derive(Default)]
 struct Person {
-    desk: OnceCell<Desk>,
-    /// Whether the login is complete, including all rooms.
+    /// One for each device.
+    desks: Vec<OnceCell<Desk>>,
+    /// Whether a login is complete, including all rooms.
     is_online: Cell<bool>,
     /// Messages that were sent or received today.
     archived: Cell<usize>,
@@ -45,16 +47,21 @@ impl<'a> Day<'a> {
     pub(super) fn new(
         server: &'a Server,
         company: &'a Company,
-        at_once: usize,
+        plan: &Plan,
         say: &'a dyn Fn(&str),
     ) -> Self {
+        let person = |_| Person {
+            desks: (0..plan.devices).map(|_| OnceCell::new()).collect(),
+            is_online: Cell::new(false),
+            archived: Cell::new(0),
+        };
         Self {
             server,
             counts: Arc::default(),
             company,
-            at_once,
+            at_once: plan.at_once,
             say,
-            people: company.active().map(|_| Person::default()).collect(),
+            people: company.active().map(person).collect(),
             said_in: vec![Cell::new(0); company.members.len()],
             // The serial numbers of stored messages are lower.
             serial: Cell::new(1 << 32),
@@ -77,10 +84,11 @@ impl<'a> Day<'a> {
 
     /// Everybody logs in, in random order. Returns the durations of the logins.
     pub(super) async fn morning(&self) -> Result<Vec<Duration>> {
-        let mut people: Vec<_> = self.company.active().collect();
-        seeded(Topic::Script, 0).shuffle(&mut people);
-        self.each("logins", people, async |person| {
-            Ok(vec![self.log_in(person).await?])
+        let of = |person: usize| (0..self.people[person].desks.len()).map(move |it| (person, it));
+        let mut devices: Vec<_> = self.company.active().flat_map(of).collect();
+        seeded(Topic::Script, 0).shuffle(&mut devices);
+        self.each("logins", devices, async |(person, device)| {
+            Ok(vec![self.log_in(person, device).await?])
         })
         .await
     }
@@ -155,7 +163,12 @@ impl<'a> Day<'a> {
         let (sender, recipient, step) = (self.desk(from)?, self.desk(to)?, Step::new());
         let (receipts, hints) = (ns::RECEIPTS, ns::HINTS);
         let children = text(&mut rng, true) + &format!("<request xmlns='{receipts}'/>");
-        let (id, message) = self.message(&[to], &step, ("chat", &address(to)), &children)?;
+        let (id, message) = self.message(
+            self.in_chat(from, to),
+            &step,
+            ("chat", &address(to)),
+            &children,
+        );
         let began = Instant::now();
         sender.send(message).await?;
         self.complete(step).await?;
@@ -164,13 +177,18 @@ impl<'a> Day<'a> {
         let (step, back) = (Step::new(), ("chat", &*address(from)));
         let receipt = format!("<received xmlns='{receipts}' id='{id}'/><store xmlns='{hints}'/>");
         recipient
-            .send(self.message(&[from], &step, back, &receipt)?.1)
+            .send(
+                self.message(self.in_chat(to, from), &step, back, &receipt)
+                    .1,
+            )
             .await?;
         self.complete(step).await?;
         let step = Step::new();
-        let marker = self.message(&[from], &step, back, &displayed(&id))?.1;
+        let marker = self
+            .message(self.in_chat(to, from), &step, back, &displayed(&id))
+            .1;
         recipient
-            .send(marker + &self.mark_read(recipient, &step, back.1, &address(to)))
+            .send(marker + &self.mark_read(to, &step, back.1, &address(to))?)
             .await?;
         self.complete(step).await?;
         for person in [from, to] {
@@ -183,10 +201,11 @@ impl<'a> Day<'a> {
     async fn converse(&self, room: usize) -> Result<Vec<Duration>> {
         let (occupants, jid) = (self.occupants(room), room_address(room));
         let (mut rng, to) = (seeded(Topic::Script, 2 + room), ("groupchat", &*jid));
+        let desks = || occupants.iter().flat_map(|it| self.desks_of(*it));
         let (mut latencies, mut last) = (Vec::new(), String::new());
         for &person in occupants.iter().step_by(OCCUPANTS_PER_MESSAGE) {
             let step = Step::new();
-            let (id, message) = self.message(&occupants, &step, to, &text(&mut rng, false))?;
+            let (id, message) = self.message(desks(), &step, to, &text(&mut rng, false));
             let began = Instant::now();
             self.desk(person)?.send(message).await?;
             self.complete(step).await?;
@@ -196,9 +215,9 @@ impl<'a> Day<'a> {
         let mut said = latencies.len();
         for &person in &occupants {
             let (desk, step) = (self.desk(person)?, Step::new());
-            let mut stanzas = self.mark_read(desk, &step, &jid, &jid);
+            let mut stanzas = self.mark_read(person, &step, &jid, &jid)?;
             if occupants.len() <= SMALL_ROOM {
-                stanzas += &self.message(&occupants, &step, to, &displayed(&last))?.1;
+                stanzas += &self.message(desks(), &step, to, &displayed(&last)).1;
                 said += 1;
             }
             desk.send(stanzas).await?;
@@ -208,28 +227,29 @@ impl<'a> Day<'a> {
         Ok(latencies)
     }
 
-    /// Returns the ID and the text of a message that these people expect.
-    fn message(
+    /// Returns the ID and the text of a message that these devices expect.
+    fn message<'d>(
         &self,
-        people: &[usize],
+        desks: impl Iterator<Item = &'d Desk>,
         step: &Step,
         (kind, to): (&str, &str),
         children: &str,
-    ) -> Result<(String, String)> {
+    ) -> (String, String) {
         let serial = self.next_serial();
-        for &person in people {
-            self.desk(person)?
-                .expect(Due::Message(serial), Some(step), None);
+        for desk in desks {
+            desk.expect(Due::Message(serial), Some(step), None);
         }
         let id = message_id(serial);
         let message = format!("<message id='{id}' to='{to}' type='{kind}'>{children}</message>");
-        Ok((id, message))
+        (id, message)
     }
 
-    /// Returns the request that publishes a read marker (XEP-0490). The client also expects its notification.
-    fn mark_read(&self, desk: &Desk, step: &Step, with: &str, by: &str) -> String {
+    /// Returns the request that publishes a read marker (XEP-0490). All devices expect its notification.
+    fn mark_read(&self, person: usize, step: &Step, with: &str, by: &str) -> Result<String> {
         let serial = self.next_serial();
-        desk.expect(Due::Message(serial), Some(step), None);
+        for desk in self.desks_of(person) {
+            desk.expect(Due::Message(serial), Some(step), None);
+        }
         let marker = read_marker(by, &message_id(serial));
         // ejabberd 23.01 rejects the other options of XEP-0490. The node already has them.
         let fields = [("pubsub#access_model".to_owned(), "whitelist")];
@@ -238,7 +258,7 @@ impl<'a> Day<'a> {
             "<pubsub xmlns='{PUBSUB}'><publish node='{MARKERS}'><item id='{with}'>{marker}</item></publish>\
              <publish-options>{options}</publish-options></pubsub>"
         );
-        self.iq(desk, step, "type='set'", &publish, None)
+        Ok(self.iq(self.desk(person)?, step, "type='set'", &publish, None))
     }
 
     /// Returns an IQ whose result the client expects.
@@ -305,14 +325,22 @@ impl<'a> Day<'a> {
     }
 
     fn desk(&self, person: usize) -> Result<&Desk> {
-        self.people[person]
-            .desk
+        self.people[person].desks[0]
             .get()
             .context("the morning comes first")
     }
 
     fn desks(&self) -> impl Iterator<Item = &Desk> {
-        self.people.iter().filter_map(|person| person.desk.get())
+        (0..self.people.len()).flat_map(|it| self.desks_of(it))
+    }
+
+    fn desks_of(&self, person: usize) -> impl Iterator<Item = &Desk> {
+        self.people[person].desks.iter().filter_map(OnceCell::get)
+    }
+
+    /// The devices that receive a personal message or its carbon copy (XEP-0280).
+    fn in_chat(&self, from: usize, to: usize) -> impl Iterator<Item = &Desk> {
+        self.desks_of(to).chain(self.desks_of(from).skip(1))
     }
 }
 

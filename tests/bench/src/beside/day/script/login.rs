@@ -1,4 +1,4 @@
-//! The login of one person: roster and PEP nodes, then presence and rooms, then last night's messages.
+//! The login of one device: roster and PEP nodes, then presence and rooms, then last night's messages.
 
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
@@ -15,11 +15,10 @@ use crate::peers::Peer;
 
 impl Day<'_> {
     /// Returns the duration of the login.
-    pub(super) async fn log_in(&self, person: usize) -> Result<Duration> {
+    pub(super) async fn log_in(&self, person: usize, device: usize) -> Result<Duration> {
         let (company, began) = (self.company, Instant::now());
-        let client = self.server.client_of(person, person).await?.1;
-        let desk = self.people[person]
-            .desk
+        let client = self.server.client_of(person, person + device).await?.1;
+        let desk = self.people[person].desks[device]
             .get_or_init(|| Desk::new(person, client, &self.counts));
         let (roster, rooms, step) = (company.roster(person), &company.rooms[person], Step::new());
         let get = |to: usize, node: &str, count| {
@@ -44,7 +43,7 @@ impl Day<'_> {
             ),
             get(person, BOOKMARKS, rooms.len()),
             get(person, MARKERS, company.read_markers(person)),
-            get(person, &bundle_node(devices(person)[0]), 1),
+            get(person, &bundle_node(devices(person)[device]), 1),
             get((person + 1) % company.people, AVATAR, 1),
         ];
         desk.send(requests.concat()).await?;
