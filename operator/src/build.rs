@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use crate::crd::ClientsSpec;
+use crate::crd::MemoryDefaults;
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
@@ -37,8 +38,8 @@ pub struct Inputs {
     pub replicas: i32,
     /// The template of claims, which is immutable in an existing StatefulSet. `None` means that of the spec.
     pub claims: Option<ClaimTemplate>,
-    /// The memory limit that existing members keep. `None` means that of the spec.
-    pub memory_limit: Option<&'static str>,
+    /// The defaults for the memory that the spec does not set.
+    pub memory: MemoryDefaults,
     /// The CA that bridges have to trust, in PEM, if it is known.
     pub trust: Option<String>,
     /// The CAs by which members check certificates of bridges and clients.

@@ -49,6 +49,7 @@ pub use self::jitsi::{
     AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
 };
 
+pub use self::resources::MemoryDefaults;
 pub use self::status::XmppClusterStatus;
 pub use self::storage::{Retention, StorageSpec};
 pub use self::template::{PodTemplate, ServiceTemplate, TemplateMetadata};

@@ -301,13 +301,12 @@ fn resources(cluster: &Cluster, inputs: &Inputs) -> Value {
         let lower = limit.filter(|limit| quantity(limit) < quantity(default));
         asked.unwrap_or_else(|| lower.unwrap_or(default).to_owned())
     };
-    let memory = inputs.memory_limit.map(str::to_owned);
     let mut resources = json!({
         "requests": {
             "cpu": request(requests.cpu, &cluster.spec.default_cpu_request(), limits.cpu.as_deref()),
-            "memory": request(requests.memory, &cluster.spec.default_memory_request(), limits.memory.as_deref()),
+            "memory": request(requests.memory, &cluster.spec.default_memory_request(inputs.memory), limits.memory.as_deref()),
         },
-        "limits": { "memory": memory.unwrap_or_else(|| cluster.spec.memory_limit()) },
+        "limits": { "memory": cluster.spec.memory_limit(inputs.memory) },
     });
     // There is no CPU limit by default: a member that is throttled would miss heartbeats.
     if let Some(cpu) = limits.cpu {

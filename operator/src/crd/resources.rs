@@ -10,6 +10,30 @@ use crate::model::quantity;
 
 const DEFAULT_LIMIT: &str = "1Gi";
 
+/// The release whose defaults for memory a cluster has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum MemoryDefaults {
+    /// Release 0.3.0 and earlier, whose limit did not depend on clients.
+    V0_3,
+    /// Release 0.4.0, whose members needed more memory for each user.
+    V0_4,
+    /// This release.
+    #[default]
+    Current,
+}
+
+impl MemoryDefaults {
+    /// The bytes that a member uses, and those that it needs.
+    fn estimate(self, size: Size) -> (u64, u64) {
+        let for_all = |kib: u64| (50 + (size.users() * kib).div_ceil(1024)) << 20;
+        match self {
+            Self::V0_3 => (0, 0),
+            Self::V0_4 => (for_all(189), for_all(189) + for_all(5) + size.state_bytes()),
+            Self::Current => (size.memory_in_use(), size.memory_needed()),
+        }
+    }
+}
+
 impl XmppClusterSpec {
     /// The field `expectedUsers` as the members take it.
     #[must_use]
@@ -19,12 +43,13 @@ impl XmppClusterSpec {
 
     /// The memory limit of a member. The default rises to the request, which Kubernetes would refuse otherwise.
     #[must_use]
-    pub fn memory_limit(&self) -> String {
+    pub fn memory_limit(&self, defaults: MemoryDefaults) -> String {
         let resources = self.resources.as_ref();
         let limit = resources.and_then(|it| it.limits.as_ref()?.memory.clone());
         let request = resources.and_then(|it| it.requests.as_ref()?.memory.clone());
         let has_users = self.served_clients().is_some() || self.expected_users.is_some();
-        let needed = has_users.then(|| mebibytes(Size::new(self.expected_users()).memory_needed()));
+        let needed =
+            has_users.then(|| mebibytes(defaults.estimate(Size::new(self.expected_users())).1));
         limit.unwrap_or_else(|| at_least(&at_least(DEFAULT_LIMIT, needed), request))
     }
 
@@ -40,8 +65,11 @@ impl XmppClusterSpec {
 
     /// The default memory request of a member.
     #[must_use]
-    pub fn default_memory_request(&self) -> String {
-        at_least("128Mi", self.sized(|size| mebibytes(size.memory_in_use())))
+    pub fn default_memory_request(&self, defaults: MemoryDefaults) -> String {
+        at_least(
+            "128Mi",
+            self.sized(|size| mebibytes(defaults.estimate(size).0)),
+        )
     }
 
     /// The default CPU request of a member.
@@ -86,7 +114,7 @@ mod tests {
         ] {
             let spec = json!({ "domain": "example.test", "clients": clients, "expectedUsers": expected_users });
             let spec: XmppClusterSpec = serde_json::from_value(spec).expect("as in a manifest");
-            assert_eq!(spec.memory_limit(), limit);
+            assert_eq!(spec.memory_limit(MemoryDefaults::Current), limit);
         }
     }
 }

@@ -10,6 +10,7 @@ use super::turns::Progress;
 use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
+use crate::crd::MemoryDefaults;
 use crate::crd::{TokensSpec, UpdatePolicy};
 use crate::keyring;
 use crate::model::cluster::Cluster;
@@ -224,7 +225,7 @@ fn build(
     let inputs = Inputs {
         replicas: plan.replicas,
         claims: observed.claim_template(cluster),
-        memory_limit: ctx.kept_memory_limit(),
+        memory: ctx.memory_defaults(),
         trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
@@ -239,7 +240,8 @@ fn build(
     if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
         let annotations = &mut set["metadata"]["annotations"];
         annotations[OPERATOR] = cluster.settings.operator.as_str().into();
-        annotations[KEEPS_MEMORY_LIMIT] = inputs.memory_limit.is_some().to_string().into();
+        annotations[KEEPS_MEMORY_LIMIT] =
+            (inputs.memory == MemoryDefaults::V0_3).to_string().into();
         if ctx.view.creation_trouble.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at once if the StatefulSet changes.
             annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();
