@@ -51,7 +51,15 @@ spec:
       - host: xmpp-0.calls.example.test
         annotations:
           external-dns.kubernetes.io/hostname: xmpp-0.calls.example.test
-  # ExternalDNS publishes the records of status.dns.zone.
+        nodePorts:
+          xmpp-component: 30223
+    ports: [xmpp-component]
+    loadBalancerClass: example.com/internal
+    loadBalancerSourceRanges: [192.0.2.0/24]
+    # One more Service, which leads clients and other servers to all members.
+    clientService:
+      type: loadBalancer
+    # ExternalDNS publishes the records of status.dns.zone.
     dnsEndpoint: true
   # Accept XMPP clients on ports 5222 (STARTTLS) and 5221 (direct TLS).
   clients:
@@ -187,6 +195,25 @@ spec:
     metadata:
       labels:
         example.com/team: calls
+  # The same for Secrets and PersistentVolumeClaims.
+  secretTemplate:
+    metadata:
+      labels:
+        example.com/team: calls
+  volumeClaimTemplate:
+    metadata:
+      labels:
+        example.com/snapshots: daily
+  # Ports without a list are open to all sources. There are also clientPeers and serverPeers.
+  networkPolicy:
+    enabled: true
+    bridgePeers:
+      - ipBlock:
+          cidr: 192.0.2.0/24
+    metricsPeers:
+      - namespaceSelector:
+          matchLabels:
+            kubernetes.io/metadata.name: monitoring
   # Delay before a pod is stopped. Set it to the cache TTL of the Kubernetes DNS server.
   drainSeconds: 30
   image: registry.example.test/xmpp-node:0.2.0

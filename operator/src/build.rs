@@ -5,7 +5,9 @@
 
 mod browsers;
 mod config;
+mod external;
 mod integrations;
+pub mod metadata;
 mod network;
 mod overrides;
 mod pods;
@@ -65,8 +67,11 @@ impl Inputs {
 /// StatefulSet are left out as long as a CA or a key that they need is not known.
 ///
 /// # Errors
-/// An addition to pods, Services or the configuration is refused.
+/// An addition to pods, Services, Secrets, claims or the configuration is refused.
 pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>> {
+    metadata::of_secrets(cluster)?;
+    metadata::of_claims(cluster)?;
+
     let release = inputs.release(cluster.image());
     let as_known = known(cluster, release);
     let cluster = as_known.as_ref().unwrap_or(cluster);
@@ -89,7 +94,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
         true => cluster.spec.replicas,
         false => inputs.replicas,
     };
-    services.extend(services::outside(cluster, addresses));
+    services.extend(external::services(cluster, addresses));
     let given = cluster.spec.service_template.as_ref();
     let given = given.and_then(|template| template.metadata.as_ref());
     for service in &mut services {
@@ -97,7 +102,9 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
         template::merge_metadata(&mut service["metadata"], given, at)?;
     }
     objects.extend(services);
-    objects.push(network::policy(cluster, &inputs.outgoing));
+    if cluster.spec.has_network_policy() {
+        objects.push(network::policy(cluster, &inputs.outgoing));
+    }
     objects.extend(pods::disruption_budgets(cluster, inputs.replicas));
     let set = pods::stateful_set(cluster, inputs, &configuration)?;
     objects.extend(complete.then_some(set));

@@ -16,6 +16,7 @@ mod domains;
 mod expose;
 mod federation;
 mod jitsi;
+mod network;
 mod resources;
 pub mod status;
 mod storage;
@@ -41,18 +42,19 @@ pub use self::domains::{
     DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyPlace, TokenKeyRef, TokensSpec,
     UserSource,
 };
-pub use self::expose::{Expose, ExposeSpec, ExposedMember};
+pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePort};
 pub use self::federation::{
     FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec,
 };
 pub use self::jitsi::{
     AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
 };
+pub use self::network::{IpBlock, NetworkPolicySpec, Peer, PeerRequirement, PeerSelector};
 
 pub use self::resources::MemoryDefaults;
 pub use self::status::XmppClusterStatus;
 pub use self::storage::{Retention, StorageSpec};
-pub use self::template::{PodTemplate, ServiceTemplate, TemplateMetadata};
+pub use self::template::{ObjectTemplate, PodTemplate, ServiceTemplate, TemplateMetadata};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
 pub use self::web::{WebAccountsFrom, WebSpec};
@@ -145,7 +147,7 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
 
-    /// Exposes the members to bridges outside the Kubernetes network. Disabled by default.
+    /// Exposes the members to bridges, clients and other servers outside the Kubernetes network. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expose: Option<ExposeSpec>,
 
@@ -228,6 +230,21 @@ pub struct XmppClusterSpec {
     /// Additional labels and annotations for the cluster's Services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_template: Option<ServiceTemplate>,
+
+    /// Additional labels and annotations for the Secrets that the operator creates for this resource,
+    /// including those with the keys of its CAs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret_template: Option<ObjectTemplate>,
+
+    /// Additional labels and annotations for the PersistentVolumeClaims of the members, and for the
+    /// one that the operator creates for backups. Changes also apply to existing claims.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume_claim_template: Option<ObjectTemplate>,
+
+    /// Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges, clients,
+    /// other servers and metrics are open to all sources. Changes do not restart pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network_policy: Option<NetworkPolicySpec>,
 
     /// Seconds to wait between removing a pod from the Services and stopping the pod, at most 600. Set this to the
     /// cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in most Kubernetes clusters.

@@ -3,6 +3,7 @@
 mod address;
 pub mod cluster;
 mod condition;
+mod exposure;
 pub mod grace;
 pub mod names;
 mod quantity;

@@ -2,6 +2,8 @@
 //!
 //! All of it comes from the API server's quorum and not from a cache, since a step may follow that cannot be undone.
 
+mod external;
+
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
@@ -12,10 +14,9 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
-use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate};
+use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, metadata};
 use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
-use crate::model::ExternalAddress;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::CONTAINER;
@@ -219,11 +220,13 @@ impl Observed {
     #[must_use]
     pub fn claim_template(&self, cluster: &Cluster) -> Option<ClaimTemplate> {
         let set = self.stateful_set(cluster)?;
-        let template = &set.0["spec"]["volumeClaimTemplates"][0]["spec"];
+        let claim = &set.0["spec"]["volumeClaimTemplates"][0];
+        let template = &claim["spec"];
         let size = template["resources"]["requests"]["storage"].as_str()?;
         Some(ClaimTemplate {
             size: size.to_owned(),
             class: template["storageClassName"].as_str().map(str::to_owned),
+            metadata: metadata::added(&claim["metadata"]),
         })
     }
 
@@ -245,48 +248,6 @@ impl Observed {
             Some((name, pod.status.as_ref()?.pod_ip.clone()?))
         };
         pods.filter_map(address).collect()
-    }
-
-    /// The addresses at which bridges outside the Kubernetes network reach the members.
-    #[must_use]
-    pub fn outside(&self, cluster: &Cluster) -> Vec<ExternalAddress> {
-        let mut found = Vec::new();
-        for ordinal in 0..cluster.spec.replicas {
-            let pod = cluster.names.pod(ordinal);
-            let Some(service) = self.object("Service", &cluster.names.outside(ordinal)) else {
-                continue;
-            };
-            let balancer = &service.0["status"]["loadBalancer"]["ingress"][0];
-            let host = balancer["hostname"]
-                .as_str()
-                .or_else(|| balancer["ip"].as_str());
-            let (host, which) = match service.0["spec"]["type"].as_str() {
-                Some("LoadBalancer") => (host.map(str::to_owned), "port"),
-                _ => (self.host_of(&pod), "nodePort"),
-            };
-            let given = cluster.spec.exposed_member(ordinal);
-            let host = given.and_then(|member| member.host.clone()).or(host);
-            let ports = service.0["spec"]["ports"].as_array();
-            let ports = ports.into_iter().flatten().filter_map(|port| {
-                let number = u16::try_from(port[which].as_u64()?).ok()?;
-                Some((port["name"].as_str()?.to_owned(), number))
-            });
-            let ports: Vec<_> = ports.collect();
-            if let Some(host) = host
-                && !ports.is_empty()
-            {
-                found.push(ExternalAddress { pod, host, ports });
-            }
-        }
-        found
-    }
-
-    fn host_of(&self, name: &str) -> Option<String> {
-        let pod = self
-            .pods
-            .iter()
-            .find(|pod| pod.metadata.name.as_deref() == Some(name))?;
-        pod.status.as_ref()?.host_ip.clone()
     }
 }
 

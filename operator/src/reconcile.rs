@@ -12,7 +12,7 @@
 //! | | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | `View` | |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
-//! | 8 | apply | `apply`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
+//! | 8 | apply | `apply`, `node_ports`, `templates`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
 //! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `federation`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
@@ -67,6 +67,7 @@ mod integrations;
 mod limits;
 mod memory;
 mod memory_limit;
+mod node_ports;
 mod notes;
 mod proxy;
 mod report;
@@ -77,6 +78,7 @@ mod rooms;
 mod route;
 mod size;
 mod step;
+mod templates;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -283,7 +285,8 @@ impl Reconciler {
         done.note(self.label_pods(ctx).await)?;
         let cluster = ctx.cluster;
         let secrets = &ctx.observed.secrets;
-        let secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
+        let mut secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
+        crate::build::metadata::decorate(cluster, &mut secrets);
         if cluster.spec.paused {
             self.turns.give_up(cluster);
             done.note(self.renew_certificates(ctx, &secrets).await)?;
@@ -293,8 +296,16 @@ impl Reconciler {
         let mut built = self.build(ctx, &plan, secrets);
         volumes::complete_stateful_set(ctx, &mut built.objects);
         self.reconcile_retention(ctx, done).await?;
-        done.applied = self.apply(ctx, &built.objects).await?;
-        done.refused = done.refused.take().or_else(|| done.applied.refused.take());
+        self.apply_templates(ctx, done).await?;
+        done.applied = match built.complete {
+            true => {
+                self.apply_with_node_ports(ctx, &mut built.objects, done)
+                    .await?
+            }
+            false => self.apply(ctx, &built.objects).await?,
+        };
+        let refusal = done.applied.refusals.first().cloned();
+        done.refused = done.refused.take().or(refusal);
         if built.complete {
             let renewed = self.renew_claims(ctx, built.update.is_some()).await;
             if done.note(renewed)? == Some(true) {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::services::zone_lines;
-use crate::crd::{HttpRouteSpec, IngressSpec, WebSocketSpec};
+use crate::crd::{HttpRouteSpec, IngressSpec, TemplateMetadata, WebSocketSpec};
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 
@@ -209,7 +209,7 @@ fn policy(cluster: &Cluster, trusted: bool) -> Value {
 
 fn certificate(cluster: &Cluster) -> Option<Value> {
     let issuer = cluster.spec.issuer()?;
-    Some(json!({
+    let mut certificate = json!({
         "apiVersion": "cert-manager.io/v1",
         "kind": "Certificate",
         "metadata": cluster.owned_meta(cluster.names.cluster()),
@@ -223,7 +223,13 @@ fn certificate(cluster: &Cluster) -> Option<Value> {
                 "group": issuer.group.as_deref().unwrap_or("cert-manager.io"),
             },
         },
-    }))
+    });
+
+    let template = super::metadata::of_secrets(cluster).unwrap_or_default();
+    if template != TemplateMetadata::default() {
+        certificate["spec"]["secretTemplate"] = json!(template);
+    }
+    Some(certificate)
 }
 
 /// The lines for the zone, as ExternalDNS wants them. `None` as long as no member has an address.

@@ -4,6 +4,7 @@
 //! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
 //! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, the database and the bucket.
 //! With federation, other servers may connect from everywhere, and members may connect to them.
+//! `spec.networkPolicy` replaces "everywhere" by lists of peers.
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
 
@@ -11,9 +12,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::crd::RemoteAddressSpec;
+use crate::crd::{Peer, RemoteAddressSpec};
 use crate::model::cluster::Cluster;
-use crate::model::names::{ADMIN_PORT, BACKUP, METRICS_PORT, PEER_PORT};
+use crate::model::names::{
+    ADMIN_PORT, BACKUP, CLIENT_PORTS, COMPONENT_PORT_NAME, METRICS_PORT, PEER_PORT, SERVER_PORTS,
+};
 use crate::model::network;
 
 /// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere: OpenShift's listen on 5353, Gardener's on 8053.
@@ -43,21 +46,14 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
             "app.kubernetes.io/instance": cluster.names.cluster(),
         } } }));
     }
-    let public: Vec<Value> = cluster
-        .service_ports()
-        .into_iter()
-        .map(|(_, number)| port(number))
-        .collect();
-    let mut ingress = vec![
-        json!({ "ports": public }),
-        json!({ "ports": [port(METRICS_PORT)] }),
+
+    let mut ingress = public_rules(cluster);
+    ingress.extend([
         json!({ "ports": [port(PEER_PORT)], "from": members }),
         json!({ "ports": [port(ADMIN_PORT)], "from": administrators }),
-    ];
-    ingress.extend(cluster.jitsi_port().map(|number| {
-        let proxies = json!({ "podSelector": { "matchLabels": cluster.names.proxy_selector() } });
-        json!({ "ports": [port(number)], "from": [proxies] })
-    }));
+    ]);
+    ingress.extend(from_jitsi_proxy(cluster));
+
     let mut egress = vec![
         json!({ "ports": [port(PEER_PORT)], "to": members }),
         json!({ "ports": dns_ports() }),
@@ -81,6 +77,49 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
             "egress": egress,
         },
     })
+}
+
+/// The rules for the ports whose peers the owner chooses.
+fn public_rules(cluster: &Cluster) -> Vec<Value> {
+    let asked = cluster.spec.network_policy.clone().unwrap_or_default();
+    let ports = cluster.service_ports().into_iter().map(|(name, number)| {
+        let peers = match name {
+            COMPONENT_PORT_NAME => &asked.bridge_peers,
+            _ if SERVER_PORTS.iter().any(|it| it.0 == name) => &asked.server_peers,
+            _ => &asked.client_peers,
+        };
+        (number, peers.as_deref())
+    });
+
+    let mut all = rules(&ports.collect::<Vec<_>>());
+    all.extend(rules(&[(METRICS_PORT, asked.metrics_peers.as_deref())]));
+    all
+}
+
+/// The ingress rules that open each port to its peers, or to all sources if it has no list.
+pub(super) fn rules(ports: &[(u16, Option<&[Peer]>)]) -> Vec<Value> {
+    let groups = ports.chunk_by(|a, b| a.1 == b.1);
+    let rules = groups.filter_map(|group| {
+        let ports: Vec<Value> = group.iter().map(|it| port(it.0)).collect();
+        match group.first()?.1 {
+            None => Some(json!({ "ports": ports })),
+            // Kubernetes reads an empty `from` as all sources.
+            Some([]) => None,
+            Some(peers) => Some(json!({ "ports": ports, "from": peers })),
+        }
+    });
+    rules.collect()
+}
+
+/// The proxy for Jitsi keeps its connections and health checks, whichever peers the owner lists.
+fn from_jitsi_proxy(cluster: &Cluster) -> Option<Value> {
+    let mut ports = vec![port(cluster.jitsi_port()?)];
+    if cluster.spec.network_policy.is_some() {
+        ports.extend([CLIENT_PORTS[0].1, METRICS_PORT].map(port));
+    }
+
+    let proxies = json!({ "podSelector": { "matchLabels": cluster.names.proxy_selector() } });
+    Some(json!({ "ports": ports, "from": [proxies] }))
 }
 
 /// An SRV record may name any port. Some network plugins never match a pod by its address, so the usual ports have a rule without one.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Inputs;
 use super::template::merge_pod;
 use crate::api::quantity;
-use crate::crd::PullPolicy;
+use crate::crd::{PullPolicy, TemplateMetadata};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
     ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVES_WEB,
@@ -40,6 +40,8 @@ pub struct ClaimTemplate {
     pub size: String,
     /// Storage class; `None` means the default one.
     pub class: Option<String>,
+    /// The owner's labels and annotations.
+    pub metadata: TemplateMetadata,
 }
 
 /// The two PodDisruptionBudgets of [`crate::plan::disruption`]. No pod matches both: Kubernetes answers its eviction with an error that
@@ -105,7 +107,11 @@ pub(super) fn stateful_set(
 
 fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
     let asked = || crate::build::volumes::template(&cluster.spec, &[]);
-    let ClaimTemplate { size, class } = inputs.claims.clone().unwrap_or_else(asked);
+    let ClaimTemplate {
+        size,
+        class,
+        metadata,
+    } = inputs.claims.clone().unwrap_or_else(asked);
     let mut claim = json!({
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
@@ -118,6 +124,7 @@ fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
     if let Some(class) = class {
         claim["spec"]["storageClassName"] = class.into();
     }
+    super::metadata::add(&mut claim["metadata"], &metadata);
     claim
 }
 

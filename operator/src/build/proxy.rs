@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-use super::network::{dns_ports, port};
+use super::network::{dns_ports, port, rules};
 use super::pods::{container_security, pod_security, pull_policy};
 use super::{Integration, template};
 use crate::api::hash;
@@ -68,7 +68,12 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
         ("apps/v1", "DaemonSet", names.jitsi_proxy(), pods),
     ];
     let all = all.map(|(version, kind, name, object)| {
-        let is_asked = asked.is_some() && !(spec.hibernated && kind == "DaemonSet");
+        let is_asked = asked.is_some()
+            && match kind {
+                "DaemonSet" => !spec.hibernated,
+                "NetworkPolicy" => spec.has_network_policy(),
+                _ => true,
+            };
         let object = object.filter(|_| is_asked).map(|mut object| {
             (object["apiVersion"], object["kind"]) = (version.into(), kind.into());
             if object["metadata"].is_null() {
@@ -184,18 +189,27 @@ fn service(cluster: &Cluster) -> anyhow::Result<Value> {
     } }))
 }
 
-/// Videobridges often use the network of their Node, so everybody may reach their port. Whoever reaches the other one can claim any
-/// address, so that is open only to the namespace.
+/// Videobridges often use the network of their Node, so their port is open to the same peers as the
+/// members' ports for clients. Whoever reaches the other one can claim any address, so that is open
+/// only to the namespace.
 fn policy(cluster: &Cluster) -> Value {
+    let asked = cluster.spec.network_policy.clone().unwrap_or_default();
+    let mut ingress = rules(&[
+        (CLIENT_PORT, asked.client_peers.as_deref()),
+        (HEALTH_PORT, asked.metrics_peers.as_deref()),
+    ]);
+    let mut for_jitsi = vec![port(JITSI_HTTP_PORT)];
+    if asked.client_peers.is_some() {
+        for_jitsi.push(port(CLIENT_PORT));
+    }
+    ingress.push(json!({ "ports": for_jitsi, "from": [{ "podSelector": {} }] }));
+
     let members = json!([{ "podSelector": { "matchLabels": cluster.names.selector() } }]);
     let http = cluster.jitsi_port().unwrap_or(JITSI_HTTP_PORT);
     json!({ "spec": {
         "podSelector": { "matchLabels": cluster.names.proxy_selector() },
         "policyTypes": ["Ingress", "Egress"],
-        "ingress": [
-            { "ports": [port(CLIENT_PORT), port(HEALTH_PORT)] },
-            { "ports": [port(JITSI_HTTP_PORT)], "from": [{ "podSelector": {} }] },
-        ],
+        "ingress": ingress,
         "egress": [
             { "ports": [port(CLIENT_PORT), port(http), port(METRICS_PORT)], "to": members },
             { "ports": dns_ports() },

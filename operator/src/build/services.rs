@@ -1,10 +1,8 @@
-//! Builds the Services: one by which members find each other, one that bridges and clients look up, and one for each member if the
-//! cluster is exposed to the outside.
+//! Builds the Services for connections within Kubernetes, and the DNS records of all Services.
 
 use serde_json::{Value, json};
 use xmpp_node_api::status::FederationPort;
 
-use crate::crd::Expose;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
@@ -77,45 +75,6 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
     }))
 }
 
-/// A Service for each member, if the cluster is exposed to bridges outside.
-pub(super) fn outside(cluster: &Cluster, replicas: i32) -> Vec<Value> {
-    let kind = match cluster.spec.exposed() {
-        Expose::None => return Vec::new(),
-        Expose::NodePort => "NodePort",
-        Expose::LoadBalancer => "LoadBalancer",
-    };
-    let of_all = cluster.spec.expose.iter();
-    let of_all: Vec<_> = of_all.flat_map(|expose| &expose.annotations).collect();
-    (0..replicas)
-        .map(|ordinal| {
-            let mut selector = cluster.names.selector();
-            selector.insert(
-                "statefulset.kubernetes.io/pod-name".to_owned(),
-                cluster.names.pod(ordinal),
-            );
-            selector.insert(SERVING.to_owned(), "true".to_owned());
-            let mut meta = cluster.owned_meta(&cluster.names.outside(ordinal));
-            let own = cluster.spec.exposed_member(ordinal).into_iter();
-            let own = own.flat_map(|member| &member.annotations);
-            for (key, value) in of_all.iter().copied().chain(own) {
-                meta["annotations"][key] = value.as_str().into();
-            }
-            json!({
-                "apiVersion": "v1",
-                "kind": "Service",
-                "metadata": meta,
-                "spec": {
-                    "type": kind,
-                    // Members limit connections by address, so they must see the bridge's own. It also saves a hop.
-                    "externalTrafficPolicy": "Local",
-                    "selector": selector,
-                    "ports": public_ports(cluster),
-                },
-            })
-        })
-        .collect()
-}
-
 /// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or aliases of the Service's records if
 /// the cluster is not exposed.
 #[must_use]
@@ -127,7 +86,7 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
     for name in cluster.spec.federated_names() {
         records.extend(cluster.server_ports().iter().map(|it| record(&name, it.0)));
     }
-    if cluster.spec.exposed() == Expose::None {
+    if !records.iter().any(|(_, port)| cluster.exposes(port)) {
         let line = |(owner, port): &(String, &str)| {
             format!("{owner} 60 IN CNAME {}.", cluster.names.srv_of(port))
         };

@@ -1,5 +1,6 @@
 //! Objects as they were read and approved: `golden/*.yaml`. `UPDATE_GOLDEN=1` writes them anew, to be read again.
 
+mod access;
 mod federation;
 mod files;
 mod jitsi;
@@ -205,7 +206,7 @@ fn a_member_is_reached_as_its_owner_says() {
         "members": [{}, { "host": "one.example.net", "annotations": { "b": "one" } }],
     }))
     .ok();
-    let services = services::outside(&cluster, 3);
+    let services = external::services(&cluster, 3);
     let annotations = |at: usize| services[at]["metadata"]["annotations"].clone();
     assert_eq!(annotations(0), json!({ "a": "all" }));
     assert_eq!(annotations(1), json!({ "a": "all", "b": "one" }));
@@ -246,6 +247,7 @@ fn other_volumes_in_the_spec_do_not_touch_the_claim_template() {
         claims: Some(ClaimTemplate {
             size: "1Gi".to_owned(),
             class: None,
+            metadata: crate::crd::TemplateMetadata::default(),
         }),
         cas: known(),
         ..Inputs::default()

@@ -109,9 +109,11 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
         .into_iter()
         .chain([wanted.size]);
     let size = sizes.max_by_key(|it| quantity(it));
+    let given = spec.volume_claim_template.as_ref();
     ClaimTemplate {
         size: size.unwrap_or(wanted.size).to_owned(),
         class: wanted.class.map(str::to_owned),
+        metadata: given.and_then(|it| it.metadata.clone()).unwrap_or_default(),
     }
 }
 

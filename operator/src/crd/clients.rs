@@ -13,7 +13,7 @@ use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientsSpec {
     /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
-    /// both ports are exposed.
+    /// both ports are exposed by default.
     pub enabled: bool,
     /// Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
     /// Default false.
@@ -47,6 +47,9 @@ pub struct ClientsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anonymous: Option<AnonymousSpec>,
     /// Requires anonymous clients to present a JSON Web Token. By default, no token is required.
+    ///
+    /// Deprecated: a later API version will have only `domains[].tokens`, which also accepts
+    /// an entry for `spec.domain`. This field keeps working.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<TokenSpec>,
     /// STUN and TURN servers for calls, at most 16.

@@ -102,23 +102,23 @@ pub struct TokensSpec {
     /// Accepts tokens without a `room` claim. Such tokens are valid for all rooms. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
-    /// Legacy alternative to `keyRef.name` or `jwksRef.name`. Requires `key` or `jwks`.
+    /// Deprecated: use `keyRef.name` or `jwksRef.name`. Requires `key` or `jwks`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
-    /// Legacy alternative to `keyRef.key`.
+    /// Deprecated: use `keyRef.key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
-    /// Legacy alternative to `jwksRef.key`.
+    /// Deprecated: use `jwksRef.key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub jwks: Option<String>,
-    /// One audience to accept in addition to those in `audiences`.
+    /// Deprecated: use `audiences`. This audience is accepted in addition to those.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub audience: Option<String>,
-    /// One issuer to accept in addition to those in `issuers`.
+    /// Deprecated: use `issuers`. This issuer is accepted in addition to those.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub issuer: Option<String>,

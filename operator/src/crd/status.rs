@@ -157,7 +157,7 @@ pub struct MemberStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer_certificate_serial: Option<String>,
     /// The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
-    /// cluster is exposed.
+    /// member's own Service exposes the port for bridges.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The reason the member is not ready.

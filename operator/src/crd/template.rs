@@ -1,4 +1,4 @@
-//! The parts of the spec by which an owner adds to the members' pods and Services. `crate::build` merges and checks them.
+//! The parts of the spec by which an owner adds to the cluster's objects. `crate::build` merges and checks them.
 
 use std::collections::BTreeMap;
 
@@ -25,6 +25,15 @@ pub struct PodTemplate {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ServiceTemplate {
     /// Labels and annotations of all Services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<TemplateMetadata>,
+}
+
+/// Additions to all objects of one kind.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ObjectTemplate {
+    /// Labels and annotations of the objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
 }

@@ -530,6 +530,43 @@ fn domains_and_jitsi_that_cannot_work_are_refused() {
 }
 
 #[test]
+fn access_that_would_differ_from_the_manifest_is_refused() {
+    let ranges = json!({ "type": "nodePort", "loadBalancerSourceRanges": ["192.0.2.0/24"] });
+    let members = json!([{ "nodePorts": { "client": 30222 } }]);
+    for (field, value, words) in [
+        (
+            "/spec/expose",
+            json!({ "type": "none", "clientService": ranges }),
+            "would not protect",
+        ),
+        ("/spec/expose", ranges, "would not protect"),
+        (
+            "/spec/expose",
+            json!({ "type": "nodePort", "ports": [] }),
+            "minItems",
+        ),
+        (
+            "/spec/expose",
+            json!({ "type": "nodePort", "ports": ["admin"] }),
+            "must match",
+        ),
+        (
+            "/spec/expose",
+            json!({ "type": "nodePort", "members": members }),
+            "keys of nodePorts",
+        ),
+        (
+            "/spec/networkPolicy",
+            json!({ "clientPeers": [{}] }),
+            "a peer must",
+        ),
+    ] {
+        let found = faults(&with(&[(field, value)]), None).concat();
+        assert!(found.contains(words), "{words}: {found}");
+    }
+}
+
+#[test]
 fn what_works_is_taken() {
     for (pointer, value) in [
         ("/spec/replicas", json!(1)),

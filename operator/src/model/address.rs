@@ -7,7 +7,7 @@ use super::names::COMPONENT_PORT_NAME;
 /// The address at which bridges outside the Kubernetes network reach a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExternalAddress {
-    /// The member's pod.
+    /// The member's pod, or another DNS label for an address of the Service for clients.
     pub pod: String,
     /// DNS name or IP address.
     pub host: String,

@@ -263,6 +263,12 @@ impl Names {
         format!("{}-outside", self.pod(ordinal))
     }
 
+    /// The Service through which clients outside the Kubernetes network reach any member.
+    #[must_use]
+    pub fn client_service(&self) -> String {
+        format!("{}-clients", self.cluster)
+    }
+
     /// A member's full name in DNS, so that search domains do not matter.
     #[must_use]
     pub fn host(&self, pod: &str) -> String {

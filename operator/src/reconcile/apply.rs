@@ -8,8 +8,9 @@ use tokio::time::Instant;
 
 use super::conflicts::stands_back;
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::is_applied;
+use crate::api::{ApiError, Object, is_applied};
 use crate::model::Conflict;
+use crate::model::cluster::Cluster;
 use crate::plan::update;
 
 /// The objects after this step.
@@ -19,8 +20,8 @@ pub(super) struct Applied {
     pub(super) changed: bool,
     /// Kubernetes' controllers will create, remove or outdate pods because of such a change.
     pub(super) affects_pods: bool,
-    /// Why the API server refuses an object: a reason in one word, and a message.
-    pub(super) refused: Option<(String, String)>,
+    /// Why the API server refuses objects: for each a reason in one word, and a message.
+    pub(super) refusals: Vec<(String, String)>,
     /// Objects that other programs keep changing.
     pub(super) conflicts: Vec<Conflict>,
 }
@@ -51,14 +52,7 @@ impl Reconciler {
             if found.is_some_and(|found| is_applied(object, found)) {
                 continue;
             }
-            let now = Instant::now();
-            let may_write = self.memory.of(ctx.cluster, |memory| {
-                memory.writes.may_write(object, found, now)
-            });
-            if !may_write {
-                continue;
-            }
-            match self.access.apply(object, found).await {
+            match self.write_object(ctx.cluster, object, found).await {
                 Ok(changed) => {
                     applied.changed |= changed;
                     applied.affects_pods |= changed
@@ -67,14 +61,42 @@ impl Reconciler {
                 }
                 Err(error) if error.is_refusal() => {
                     incomplete |= matches!(kind, "ConfigMap" | "Secret");
-                    let refused = (error.reason().to_owned(), error.to_string());
-                    applied.refused.get_or_insert(refused);
+                    applied.refusals.push(refusal(ctx.cluster, name, &error));
                 }
                 Err(error) => return Err(error.into()),
             }
         }
         applied.conflicts = conflicts();
         Ok(applied)
+    }
+
+    /// *Writes.* Applies an object that is not as wanted, unless another program keeps undoing that.
+    /// Returns whether the object has changed.
+    pub(super) async fn write_object(
+        &self,
+        cluster: &Cluster,
+        object: &Value,
+        found: Option<&Object>,
+    ) -> Result<bool, ApiError> {
+        let may_write = self.memory.of(cluster, |memory| {
+            memory.writes.may_write(object, found, Instant::now())
+        });
+        if !may_write {
+            return Ok(false);
+        }
+
+        let result = self.access.apply(object, found).await;
+        if result.is_err() {
+            self.forget_writes(cluster, object);
+        }
+        result
+    }
+
+    /// Notes that no other program is the reason why an object needs another write: the last one
+    /// has failed, or the operator itself has deleted the object.
+    pub(super) fn forget_writes(&self, cluster: &Cluster, object: &Value) {
+        self.memory
+            .of(cluster, |memory| memory.writes.forget(object));
     }
 
     /// *Writes.* Renews the certificates of a paused cluster. Members whose certificates have expired could not connect to each other.
@@ -97,4 +119,20 @@ impl Reconciler {
         }
         Ok(())
     }
+}
+
+/// The reason and the message for the refusal of the object `name`.
+fn refusal(cluster: &Cluster, name: &str, error: &ApiError) -> (String, String) {
+    let mut message = error.to_string();
+    // The operator does not replace a load balancer by itself: no revert would restore its address.
+    if message.contains("spec.loadBalancerClass") {
+        message = format!(
+            "{message}: revert loadBalancerClass in spec.expose, or replace the load balancer and \
+             its address with `kubectl delete service {name} -n {}`",
+            cluster.names.namespace
+        );
+    } else if message.contains(".nodePort") {
+        message += ": choose another number in the nodePorts of spec.expose";
+    }
+    (error.reason().to_owned(), message)
 }

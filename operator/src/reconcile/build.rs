@@ -72,7 +72,8 @@ impl Reconciler {
         }
         let refused = refused
             .or_else(|| too_old(ctx))
-            .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)));
+            .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)))
+            .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_fault()?)));
         Ok(Built {
             objects: built,
             complete: true,

@@ -52,8 +52,7 @@ impl Writes {
         found: Option<&Object>,
         now: Instant,
     ) -> bool {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let key = (text(&wanted["kind"]), text(&wanted["metadata"]["name"]));
+        let key = key(wanted);
         let hash = hash(wanted);
         let before = self.0.remove(&key);
         let before = before.filter(|write| write.hash == hash && now - write.at < OVER);
@@ -61,7 +60,9 @@ impl Writes {
             .as_ref()
             .map_or((0, now), |write| (write.tries, write.at));
         let due = now - at >= pause(tries);
+        // Before the first write, the object differs because the spec has changed.
         let conflict = found
+            .filter(|_| before.is_some())
             .and_then(|found| conflict(wanted, found))
             .or_else(|| before?.conflict);
         let write = Write {
@@ -74,6 +75,11 @@ impl Writes {
         due
     }
 
+    /// Forgets the writes of an object.
+    pub(super) fn forget(&mut self, object: &Value) {
+        self.0.remove(&key(object));
+    }
+
     /// The present conflicts.
     pub(super) fn conflicts(&self, now: Instant) -> Vec<Conflict> {
         let disputed = self
@@ -84,6 +90,11 @@ impl Writes {
             .filter_map(|write| write.conflict.clone())
             .collect()
     }
+}
+
+fn key(object: &Value) -> (String, String) {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    (text(&object["kind"]), text(&object["metadata"]["name"]))
 }
 
 /// The pause after so many equal writes.

@@ -35,6 +35,8 @@ impl Reconciler {
             };
             missing.insert(0, record);
         }
+        crate::build::metadata::decorate(cluster, &mut missing);
+
         let mut created = false;
         for object in &missing {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

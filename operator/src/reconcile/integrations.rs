@@ -3,8 +3,6 @@
 //!
 //! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the reconciliation.
 
-use tokio::time::Instant;
-
 use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::build::{Integration, integrations};
@@ -91,13 +89,7 @@ impl Reconciler {
                 .as_ref()
                 .is_some_and(|found| crate::api::is_applied(object, found))
         {
-            let may_write = self.memory.of(cluster, |memory| {
-                let writes = &mut memory.writes;
-                writes.may_write(object, found.as_ref(), Instant::now())
-            });
-            if may_write {
-                self.access.apply(object, found.as_ref()).await?;
-            }
+            self.write_object(cluster, object, found.as_ref()).await?;
         }
         Ok(found)
     }
@@ -111,6 +103,7 @@ impl Reconciler {
         let namespace = &cluster.names.namespace;
         match self.access.find(one.kind, namespace, &one.name).await {
             Ok(Some(found)) if is_ours(cluster, &found) => {
+                self.forget_writes(cluster, &found.0);
                 self.access
                     .delete(one.kind, namespace, &one.name, found.uid())
                     .await

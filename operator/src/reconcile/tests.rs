@@ -19,11 +19,13 @@ mod jitsi;
 #[cfg(target_os = "linux")]
 mod member;
 mod mishaps;
+mod node_ports;
 mod server;
 #[cfg(target_os = "linux")]
 mod settings;
 #[cfg(target_os = "linux")]
 mod size;
+mod templates;
 mod trust;
 #[cfg(target_os = "linux")]
 mod upgrade;

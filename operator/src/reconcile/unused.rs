@@ -28,6 +28,7 @@ impl Reconciler {
                 Fate::Mark => Some(format!("{:.0}", ctx.now)),
                 Fate::Unmark => None,
                 Fate::Delete => {
+                    self.forget_writes(ctx.cluster, &object.0);
                     self.access
                         .delete(kind, namespace, name, object.uid())
                         .await?;
@@ -55,8 +56,8 @@ fn fate(
     let at_once = |is_unused| if is_unused { Fate::Delete } else { Fate::Keep };
     match kind.as_str() {
         _ if !meta["deletionTimestamp"].is_null() => Fate::Keep,
-        // A Service that stayed would keep its ports open.
-        Some("Service") => {
+        // A Service or policy that stayed would keep its ports open.
+        Some("Service" | "NetworkPolicy") => {
             let mut owners = meta["ownerReferences"].as_array().into_iter().flatten();
             let is_same =
                 |it: &Value| it["kind"] == *kind && it["metadata"]["name"] == meta["name"];

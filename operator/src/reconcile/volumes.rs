@@ -1,12 +1,13 @@
 //! The step *grow*: brings claims and their template in line with the spec, and finds volumes that are missing or differ from it.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::{ApiError, Object, quantity};
+use crate::api::{ApiError, Object, hash, quantity};
 use crate::build::ClaimTemplate;
 pub(super) use crate::build::volumes::VolumeFault;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
+use crate::crd::TemplateMetadata;
 use crate::keyring;
 use crate::members::view::View;
 use crate::model::Record;
@@ -14,7 +15,7 @@ use crate::model::cluster::Cluster;
 use crate::model::names::REPLACE;
 use crate::observe::Observed;
 
-/// Annotation of the StatefulSet: the size and class of claims with which it was created. A webhook that changes them would otherwise
+/// Annotation of the StatefulSet: the template of claims with which it was created. A webhook that changes it would otherwise
 /// have it created again and again.
 const CLAIMS: &str = "xmppcluster.dev/claims";
 /// Reasons of a pod's trouble that concern its volume.
@@ -70,6 +71,7 @@ impl Reconciler {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator does.
             let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
             if may {
+                self.forget_writes(cluster, &set.0);
                 self.access.orphan(namespace, set).await?;
             }
             return Ok(may);
@@ -114,7 +116,9 @@ fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Ob
 fn is_template_outdated(cluster: &Cluster, observed: &Observed) -> bool {
     let wanted = volumes::template(&cluster.spec, &observed.claims);
     let differs = observed.claim_template(cluster).is_some_and(|found| {
-        found.class != wanted.class || quantity(&found.size) != quantity(&wanted.size)
+        found.class != wanted.class
+            || found.metadata != wanted.metadata
+            || quantity(&found.size) != quantity(&wanted.size)
     });
     differs && created_for(cluster, observed) != Some(describe(&wanted))
 }
@@ -131,8 +135,13 @@ fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
     noted.map(str::to_owned)
 }
 
-fn describe(ClaimTemplate { size, class }: &ClaimTemplate) -> String {
-    format!("{size}/{}", class.as_deref().unwrap_or_default())
+fn describe(template: &ClaimTemplate) -> String {
+    let class = template.class.as_deref().unwrap_or_default();
+    let volume = format!("{}/{class}", template.size);
+    match template.metadata == TemplateMetadata::default() {
+        true => volume,
+        false => format!("{volume}/{}", hash(&json!(template.metadata))),
+    }
 }
 
 /// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes it in the annotation [`CLAIMS`].
@@ -265,7 +274,6 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
 mod tests {
     use super::*;
     use crate::build::tests::cluster;
-    use serde_json::json;
 
     #[test]
     fn a_claim_that_was_deleted_under_its_pod_is_told_of() {
@@ -300,7 +308,9 @@ mod tests {
             let key = ("StatefulSet".to_owned(), "xmpp".to_owned());
             observed.objects.insert(key, Object(set));
             observed.claims.push(Object(claim(existing)));
-            fault(&cluster("full"), &observed, &View::default()).unwrap_or_default()
+            let mut cluster = cluster("full");
+            cluster.spec.volume_claim_template = None;
+            fault(&cluster, &observed, &View::default()).unwrap_or_default()
         };
         let (reason, message) = told("slow", "slow");
         assert!(reason == "StorageClassDiffers" && !message.contains("kubectl"));

@@ -14,10 +14,8 @@ use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::time::timeout;
 
 use crate::build::zone_lines;
-use crate::crd::Expose;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
-use crate::model::names::COMPONENT_PORT_NAME;
 
 /// Most targets of an answer that are looked up: more than any cluster has members.
 const MOST_TARGETS: usize = 16;
@@ -52,13 +50,13 @@ pub struct Dns {
     resolver: Option<TokioResolver>,
 }
 
-/// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP domain if the cluster is exposed to
-/// bridges outside.
+/// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP domain for the first port that is
+/// exposed.
 #[must_use]
 pub fn owner(cluster: &Cluster) -> String {
-    match cluster.spec.exposed() {
-        Expose::None => cluster.names.srv(),
-        _ => format!("_{COMPONENT_PORT_NAME}._tcp.{}", cluster.spec.domain),
+    match cluster.first_exposed_srv_port() {
+        None => cluster.names.srv(),
+        Some(port) => format!("_{port}._tcp.{}", cluster.spec.domain),
     }
 }
 
@@ -82,7 +80,7 @@ pub fn compare(
             return finding(None, "NotAnswered", message);
         }
     };
-    if cluster.spec.exposed() == Expose::None {
+    let Some(port) = cluster.first_exposed_srv_port() else {
         return match targets.len() {
             0 => finding(
                 Some(false),
@@ -102,8 +100,13 @@ pub fn compare(
                 ),
             ),
         };
-    }
+    };
+
     let lines = zone_lines(cluster, outside);
+    let outside: Vec<_> = outside
+        .iter()
+        .filter(|it| it.port(port).is_some())
+        .collect();
     if outside.is_empty() {
         let message = "no member has an external address yet".to_owned();
         return finding(None, "NoAddress", message);
@@ -120,13 +123,13 @@ pub fn compare(
         let host = &member.host;
         let to_host = target.host.eq_ignore_ascii_case(host.trim_end_matches('.'));
         let ip = host.parse().is_ok_and(|ip| target.addresses.contains(&ip));
-        member.component() == Some(target.port) && (to_host || ip)
+        member.port(port) == Some(target.port) && (to_host || ip)
     };
     let missing: Vec<String> = outside
         .iter()
         .filter(|member| !targets.iter().any(|target| leads(target, member)))
         .map(|member| {
-            let port = member.component().unwrap_or_default();
+            let port = member.port(port).unwrap_or_default();
             format!("{} at {} port {port}", member.pod, member.host)
         })
         .collect();

@@ -174,8 +174,14 @@ pub(crate) fn summary(cluster: &Cluster) -> String {
         return "federation is disabled for all domains".to_owned();
     }
     let mut message = format!("federation is enabled for {}", names.join(", "));
-    if spec.exposed() == Expose::None {
+    if spec.exposed() == Expose::None && spec.client_service().is_none() {
         message += "; servers outside Kubernetes can connect only if you set spec.expose";
+    } else if !cluster
+        .server_ports()
+        .iter()
+        .any(|it| cluster.exposes(it.0))
+    {
+        message += "; servers outside Kubernetes can connect only if you add xmpp-server to the ports in spec.expose";
     }
     if spec.tls_secret().is_none() {
         message += "; public servers do not trust the operator's CA, so set spec.tls.issuerRef or spec.tls.secretRef for them";

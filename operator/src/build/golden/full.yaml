@@ -674,31 +674,15 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  loadBalancerClass: example.com/internal
+  loadBalancerSourceRanges:
+  - 192.0.2.0/24
   ports:
   - name: xmpp-component
+    nodePort: 30223
     port: 5223
     protocol: TCP
     targetPort: 5223
-  - name: xmpp-client
-    port: 5222
-    protocol: TCP
-    targetPort: 5222
-  - name: xmpps-client
-    port: 5221
-    protocol: TCP
-    targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
-  - name: xmpp-server
-    port: 5269
-    protocol: TCP
-    targetPort: 5269
-  - name: xmpps-server
-    port: 5270
-    protocol: TCP
-    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -728,31 +712,14 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  loadBalancerClass: example.com/internal
+  loadBalancerSourceRanges:
+  - 192.0.2.0/24
   ports:
   - name: xmpp-component
     port: 5223
     protocol: TCP
     targetPort: 5223
-  - name: xmpp-client
-    port: 5222
-    protocol: TCP
-    targetPort: 5222
-  - name: xmpps-client
-    port: 5221
-    protocol: TCP
-    targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
-  - name: xmpp-server
-    port: 5269
-    protocol: TCP
-    targetPort: 5269
-  - name: xmpps-server
-    port: 5270
-    protocol: TCP
-    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -782,31 +749,14 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  loadBalancerClass: example.com/internal
+  loadBalancerSourceRanges:
+  - 192.0.2.0/24
   ports:
   - name: xmpp-component
     port: 5223
     protocol: TCP
     targetPort: 5223
-  - name: xmpp-client
-    port: 5222
-    protocol: TCP
-    targetPort: 5222
-  - name: xmpps-client
-    port: 5221
-    protocol: TCP
-    targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
-  - name: xmpp-server
-    port: 5269
-    protocol: TCP
-    targetPort: 5269
-  - name: xmpps-server
-    port: 5270
-    protocol: TCP
-    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -836,31 +786,14 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  loadBalancerClass: example.com/internal
+  loadBalancerSourceRanges:
+  - 192.0.2.0/24
   ports:
   - name: xmpp-component
     port: 5223
     protocol: TCP
     targetPort: 5223
-  - name: xmpp-client
-    port: 5222
-    protocol: TCP
-    targetPort: 5222
-  - name: xmpps-client
-    port: 5221
-    protocol: TCP
-    targetPort: 5221
-  - name: xmpp-websocket
-    port: 5443
-    protocol: TCP
-    targetPort: 5443
-  - name: xmpp-server
-    port: 5269
-    protocol: TCP
-    targetPort: 5269
-  - name: xmpps-server
-    port: 5270
-    protocol: TCP
-    targetPort: 5270
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
@@ -890,11 +823,42 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  loadBalancerClass: example.com/internal
+  loadBalancerSourceRanges:
+  - 192.0.2.0/24
   ports:
   - name: xmpp-component
     port: 5223
     protocol: TCP
     targetPort: 5223
+  selector:
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/name: xmpp-node
+    statefulset.kubernetes.io/pod-name: xmpp-4
+    xmppcluster.dev/serving: "true"
+  type: LoadBalancer
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/managed-by: xmpp-operator
+    app.kubernetes.io/name: xmpp-node
+    app.kubernetes.io/part-of: xmpp-cluster
+    example.com/team: calls
+  name: xmpp-clients
+  namespace: calls
+  ownerReferences:
+  - apiVersion: xmppcluster.dev/v1alpha1
+    controller: true
+    kind: XmppCluster
+    name: xmpp
+    uid: 11111111-2222-3333-4444-555555555555
+spec:
+  externalTrafficPolicy: Local
+  ports:
   - name: xmpp-client
     port: 5222
     protocol: TCP
@@ -918,7 +882,6 @@ spec:
   selector:
     app.kubernetes.io/instance: xmpp
     app.kubernetes.io/name: xmpp-node
-    statefulset.kubernetes.io/pod-name: xmpp-4
     xmppcluster.dev/serving: "true"
   type: LoadBalancer
 ---
@@ -983,9 +946,13 @@ spec:
     - ipBlock:
         cidr: 10.20.0.0/16
   ingress:
-  - ports:
+  - from:
+    - ipBlock:
+        cidr: 192.0.2.0/24
+    ports:
     - port: 5223
       protocol: TCP
+  - ports:
     - port: 5222
       protocol: TCP
     - port: 5221
@@ -996,7 +963,11 @@ spec:
       protocol: TCP
     - port: 5270
       protocol: TCP
-  - ports:
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: monitoring
+    ports:
     - port: 9090
       protocol: TCP
   - from:
@@ -1282,9 +1253,12 @@ spec:
   - apiVersion: v1
     kind: PersistentVolumeClaim
     metadata:
+      annotations:
+        xmppcluster.dev/template-labels: example.com/snapshots
       labels:
         app.kubernetes.io/instance: xmpp
         app.kubernetes.io/name: xmpp-node
+        example.com/snapshots: daily
       name: data
     spec:
       accessModes:

@@ -50,6 +50,9 @@ groups:
       resources.requests.memory: 256Mi
       serviceTemplate.metadata.annotations: {team: a}
       serviceTemplate.metadata.labels: {team: a}
+      secretTemplate.metadata.annotations: {team: a}
+      secretTemplate.metadata.labels: {team: a}
+      networkPolicy.enabled: false
       storage.whenDeleted: Delete
       replicas: 3
   # Without this field, the members would keep their image until the owner consents.
@@ -69,6 +72,9 @@ groups:
   - at: {storage: {}}
     says: [VolumesReady, StorageClassDiffers]
     rows: {storageClassName: fast}
+  - at: {volumeClaimTemplate.metadata: {}}
+    given: {labels: {team: a}}
+    rows: {annotations: {team: b}, labels: {team: b}}
   - at: {podTemplate: {}, jitsi.proxy.podTemplate: &jitsi {jitsi: {release: jitsi}}}
     rows:
       metadata.annotations: {team: a}
@@ -109,6 +115,42 @@ groups:
       members.0.annotations: {team: a}
       members.0.host: b.example.test
       dnsEndpoint: false
+      ports: [xmpp-client]
+      members.0.nodePorts: {xmpp-client: 30222}
+      loadBalancerClass: example.test/internal
+      loadBalancerSourceRanges: [192.0.2.0/24]
+  - at: {expose.clientService: {expose: {type: none, dnsEndpoint: true}}}
+    given: {type: loadBalancer, host: a.example.test}
+    rows:
+      type: nodePort
+      host: b.example.test
+      annotations: {team: a}
+      ports: [xmpp-client]
+      nodePorts: {xmpp-client: 30222}
+      loadBalancerClass: example.test/internal
+      loadBalancerSourceRanges: [192.0.2.0/24]
+
+  # NetworkPolicy
+  - at: &peers
+      networkPolicy.bridgePeers.0: {}
+      networkPolicy.clientPeers.0: {}
+      networkPolicy.metricsPeers.0: {}
+      networkPolicy.serverPeers.0: {federation: {}}
+    given: {ipBlock: {cidr: 192.0.2.0/24}}
+    rows: {ipBlock.cidr: 198.51.100.0/24, ipBlock.except: [192.0.2.0/28]}
+  - at: *peers
+    given:
+      podSelector: &selector {matchExpressions: [{key: team, operator: In, values: [a]}]}
+      namespaceSelector: *selector
+    rows:
+      podSelector.matchLabels: {tier: web}
+      podSelector.matchExpressions.0.key: group
+      podSelector.matchExpressions.0.operator: NotIn
+      podSelector.matchExpressions.0.values: [b]
+      namespaceSelector.matchLabels: {tier: web}
+      namespaceSelector.matchExpressions.0.key: group
+      namespaceSelector.matchExpressions.0.operator: NotIn
+      namespaceSelector.matchExpressions.0.values: [b]
 
   # Certificates
   - at: {tls.secretRef: {}, domains.0.tls.secretRef: &domain {domains.0.name: staff.example.test}}

@@ -201,6 +201,9 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
     if let (Some(webhook), "statefulsets") = (content.webhook, resource) {
         webhook(&mut object);
     }
+    if let Err(message) = allocate_node_ports(&content, &before, &mut object) {
+        return failure(StatusCode::UNPROCESSABLE_ENTITY, "Invalid", &message);
+    }
     object["metadata"]["uid"] = format!("uid-of-{name}").into();
     object["metadata"]["generation"] = 1.into();
     if object != before {
@@ -209,6 +212,39 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
     }
     content.objects.insert(key, object.clone());
     Json(object).into_response()
+}
+
+/// Gives each port of an external Service the number that it asks for or has, or else a new one.
+fn allocate_node_ports(
+    content: &Content,
+    before: &Value,
+    object: &mut Value,
+) -> Result<(), String> {
+    if !matches!(
+        object["spec"]["type"].as_str(),
+        Some("NodePort" | "LoadBalancer")
+    ) {
+        return Ok(());
+    }
+
+    let ports = |it: &Value| it["spec"]["ports"].as_array().cloned().unwrap_or_default();
+    let others = content.objects.values().filter(|it| *it != before);
+    let taken: Vec<Value> = others.flat_map(ports).collect();
+    let wanted = object["spec"]["ports"].as_array_mut().expect("ports");
+    for (port, new) in wanted.iter_mut().zip(31_000 + 6 * content.changes..) {
+        let number = port["nodePort"].clone();
+        if number.is_null() {
+            let kept = ports(before)
+                .into_iter()
+                .find(|it| it["name"] == port["name"]);
+            port["nodePort"] = kept.map_or_else(|| new.into(), |it| it["nodePort"].clone());
+        } else if taken.iter().any(|it| it["nodePort"] == number) {
+            return Err(format!(
+                "spec.ports[0].nodePort: Invalid value: {number}: provided port is already allocated"
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn missing() -> Response {

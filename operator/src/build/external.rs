@@ -1,0 +1,103 @@
+//! Builds the Services of `spec.expose`: one for each member, and one for clients.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::{Value, json};
+
+use crate::crd::{Expose, NodePort};
+use crate::model::cluster::Cluster;
+use crate::model::names::SERVING;
+
+/// The external Services of a cluster with this many members.
+pub(super) fn services(cluster: &Cluster, replicas: i32) -> Vec<Value> {
+    let all = (0..replicas).filter_map(|ordinal| of_member(cluster, ordinal));
+    all.chain(for_clients(cluster))
+        .filter(|it| !it.ports.is_empty())
+        .map(|it| it.build(cluster))
+        .collect()
+}
+
+/// What the spec says about one external Service.
+struct External {
+    name: String,
+    /// The only pod that it leads to.
+    pod: Option<String>,
+    kind: Expose,
+    annotations: BTreeMap<String, String>,
+    ports: Vec<(&'static str, u16)>,
+    node_ports: BTreeMap<String, NodePort>,
+    class: Option<String>,
+    source_ranges: Vec<String>,
+}
+
+fn of_member(cluster: &Cluster, ordinal: i32) -> Option<External> {
+    let all = cluster.spec.expose.clone()?;
+    let own = cluster.spec.exposed_member(ordinal).cloned();
+    let own = own.unwrap_or_default();
+
+    Some(External {
+        name: cluster.names.outside(ordinal),
+        pod: Some(cluster.names.pod(ordinal)),
+        kind: all.kind,
+        annotations: all.annotations.into_iter().chain(own.annotations).collect(),
+        ports: cluster.member_service_ports(),
+        node_ports: own.node_ports,
+        class: all.load_balancer_class,
+        source_ranges: all.load_balancer_source_ranges,
+    })
+}
+
+fn for_clients(cluster: &Cluster) -> Option<External> {
+    let asked = cluster.spec.client_service()?.clone();
+
+    Some(External {
+        name: cluster.names.client_service(),
+        pod: None,
+        kind: asked.kind,
+        annotations: asked.annotations,
+        ports: cluster.client_service_ports(),
+        node_ports: asked.node_ports,
+        class: asked.load_balancer_class,
+        source_ranges: asked.load_balancer_source_ranges,
+    })
+}
+
+impl External {
+    fn build(self, cluster: &Cluster) -> Value {
+        let mut selector = cluster.names.selector();
+        selector.insert(SERVING.to_owned(), "true".to_owned());
+        if let Some(pod) = self.pod {
+            selector.insert("statefulset.kubernetes.io/pod-name".to_owned(), pod);
+        }
+
+        let ports = self.ports.iter().map(|&(name, number)| ServicePort {
+            name: Some(name.to_owned()),
+            port: number.into(),
+            protocol: Some("TCP".to_owned()),
+            target_port: Some(IntOrString::Int(number.into())),
+            node_port: self.node_ports.get(name).map(|it| it.0),
+            ..ServicePort::default()
+        });
+        let mut spec = ServiceSpec {
+            type_: Some("NodePort".to_owned()),
+            // Members limit connections by address, so they must see the peer's own.
+            external_traffic_policy: Some("Local".to_owned()),
+            selector: Some(selector),
+            ports: Some(ports.collect()),
+            ..ServiceSpec::default()
+        };
+        if self.kind == Expose::LoadBalancer {
+            spec.type_ = Some("LoadBalancer".to_owned());
+            spec.load_balancer_class = self.class;
+            spec.load_balancer_source_ranges = Some(self.source_ranges).filter(|it| !it.is_empty());
+        }
+
+        let mut metadata = cluster.owned_meta(&self.name);
+        if !self.annotations.is_empty() {
+            metadata["annotations"] = json!(self.annotations);
+        }
+        json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec })
+    }
+}

@@ -1,0 +1,111 @@
+//! The part of the spec that narrows or disables the NetworkPolicies.
+//!
+//! Peers have the fields of Kubernetes' `NetworkPolicyPeer`, with the bounds that a CRD needs.
+
+use std::collections::BTreeMap;
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::XmppClusterSpec;
+
+/// A network of IPv4 or IPv6.
+pub(super) const CIDR: &str = r"^[0-9a-fA-F:.]+/[0-9]{1,3}$";
+
+/// Who may connect to the members.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct NetworkPolicySpec {
+    /// Set to false to delete the operator's NetworkPolicies, and use your own. Default true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    /// The sources that may connect to the port for bridges.
+    /// An empty list allows none. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub bridge_peers: Option<Vec<Peer>>,
+    /// The sources that may connect to the ports for clients and browsers, including proxies.
+    /// An empty list allows none. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub client_peers: Option<Vec<Peer>>,
+    /// The sources that may connect to the ports for federation.
+    /// An empty list allows none. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub server_peers: Option<Vec<Peer>>,
+    /// The sources that may connect to the port for metrics.
+    /// An empty list allows none. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub metrics_peers: Option<Vec<Peer>>,
+}
+
+/// A source of connections, as in the `from` list of a NetworkPolicy.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[x_kube(validation = Rule::new("has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))").message("a peer must have either an ipBlock, or at least one of podSelector and namespaceSelector"))]
+pub struct Peer {
+    /// Selects pods. Default: all pods of the selected namespaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_selector: Option<PeerSelector>,
+    /// Selects namespaces. Default: the cluster's namespace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub namespace_selector: Option<PeerSelector>,
+    /// Selects IP addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ip_block: Option<IpBlock>,
+}
+
+/// A label selector. An empty one selects everything.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PeerSelector {
+    /// Labels that must all be present.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 16))]
+    pub match_labels: BTreeMap<String, String>,
+    /// Requirements that must all be met.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub match_expressions: Vec<PeerRequirement>,
+}
+
+/// A requirement for one label.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PeerRequirement {
+    /// Key of the label.
+    #[schemars(length(min = 1, max = 317))]
+    pub key: String,
+    /// `In`, `NotIn`, `Exists` or `DoesNotExist`.
+    #[schemars(length(max = 12), regex(pattern = "^(In|NotIn|Exists|DoesNotExist)$"))]
+    pub operator: String,
+    /// The values for `In` and `NotIn`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 63)))]
+    pub values: Vec<String>,
+}
+
+/// A range of IP addresses.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct IpBlock {
+    /// The network, such as `192.0.2.0/24`.
+    #[schemars(length(min = 4, max = 49), regex(pattern = CIDR))]
+    pub cidr: String,
+    /// Excluded parts of that network.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 4, max = 49), regex(pattern = CIDR)))]
+    pub except: Vec<String>,
+}
+
+impl XmppClusterSpec {
+    /// Whether the operator creates NetworkPolicies.
+    #[must_use]
+    pub fn has_network_policy(&self) -> bool {
+        let asked = self.network_policy.as_ref();
+        asked.and_then(|it| it.enabled).unwrap_or(true)
+    }
+}

@@ -1,0 +1,74 @@
+//! Finds the addresses that Kubernetes has given the Services of `spec.expose`.
+
+use super::Observed;
+use crate::crd::Expose;
+use crate::model::ExternalAddress;
+use crate::model::cluster::Cluster;
+
+impl Observed {
+    /// The addresses at which programs outside the Kubernetes network reach the members.
+    #[must_use]
+    pub fn outside(&self, cluster: &Cluster) -> Vec<ExternalAddress> {
+        let (names, spec) = (&cluster.names, &cluster.spec);
+        let mut found = Vec::new();
+        for ordinal in 0..spec.replicas {
+            let (pod, service) = (names.pod(ordinal), names.outside(ordinal));
+            let given = spec
+                .exposed_member(ordinal)
+                .and_then(|it| it.host.as_deref());
+            found.extend(self.external(&service, &pod, given, self.node_address(&pod)));
+        }
+
+        let Some(asked) = spec.client_service() else {
+            return found;
+        };
+        let service = names.client_service();
+        if asked.kind == Expose::NodePort && asked.host.is_none() {
+            // Only the Nodes that run a member answer at this port.
+            for ordinal in 0..spec.replicas {
+                let node = self.node_address(&names.pod(ordinal));
+                found.extend(self.external(&service, &format!("{service}-{ordinal}"), None, node));
+            }
+        } else {
+            found.extend(self.external(&service, &service, asked.host.as_deref(), None));
+        }
+        found
+    }
+
+    /// The address of a Service: the `given` one, or else that of its load balancer or of `node`.
+    fn external(
+        &self,
+        service: &str,
+        label: &str,
+        given: Option<&str>,
+        node: Option<&str>,
+    ) -> Option<ExternalAddress> {
+        let service = &self.object("Service", service)?.0;
+        let balancer = &service["status"]["loadBalancer"]["ingress"][0];
+        let balancer = balancer["hostname"]
+            .as_str()
+            .or_else(|| balancer["ip"].as_str());
+        let (host, field) = match service["spec"]["type"].as_str() {
+            Some("LoadBalancer") => (balancer, "port"),
+            _ => (node, "nodePort"),
+        };
+
+        let ports = service["spec"]["ports"].as_array()?;
+        let ports = ports.iter().filter_map(|port| {
+            let number = u16::try_from(port[field].as_u64()?).ok()?;
+            Some((port["name"].as_str()?.to_owned(), number))
+        });
+        let address = ExternalAddress {
+            pod: label.to_owned(),
+            host: given.or(host)?.to_owned(),
+            ports: ports.collect(),
+        };
+        Some(address).filter(|it| !it.ports.is_empty())
+    }
+
+    fn node_address(&self, pod: &str) -> Option<&str> {
+        let mut pods = self.pods.iter();
+        let pod = pods.find(|it| it.metadata.name.as_deref() == Some(pod))?;
+        pod.status.as_ref()?.host_ip.as_deref()
+    }
+}

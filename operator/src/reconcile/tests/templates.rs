@@ -1,0 +1,92 @@
+//! Secrets and claims follow their templates.
+
+use serde_json::Value;
+
+use super::*;
+
+fn set_templates(world: &mut World, metadata: &Value) {
+    let spec = &mut world.resource.spec;
+    spec.secret_template = serde_json::from_value(json!({ "metadata": metadata })).ok();
+    spec.volume_claim_template.clone_from(&spec.secret_template);
+}
+
+/// Checks the label `team` and the annotation `note` of all generated Secrets and claims.
+fn assert_all_have(world: &World, expected: &Value) {
+    let mut all = world.server.all();
+    all.retain(|it, _| it.starts_with("secrets xmpp-") || it.starts_with("persistentvolumeclaims"));
+    let set = world.server.get("statefulsets", "xmpp");
+    all.insert(
+        "template".to_owned(),
+        set["spec"]["volumeClaimTemplates"][0].clone(),
+    );
+
+    for (name, object) in all {
+        let meta = &object["metadata"];
+        let found = json!([meta["labels"]["team"], meta["annotations"]["note"]]);
+        assert_eq!(found, *expected, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn new_and_existing_objects_follow_the_templates_and_pods_stay() {
+    let mut world = World::new();
+    let backup = json!({ "schedule": "0 3 * * *", "passphraseRef": { "name": "users", "key": "juliet" }, "volume": { "size": "1Gi" } });
+    world.resource.spec.backup = serde_json::from_value(backup).expect("as in a manifest");
+    set_templates(&mut world, &json!({ "labels": { "team": "a" } }));
+    world.reconcile().await;
+    let authority = world.server.get("secrets", "xmpp-public-ca");
+    assert_eq!(authority["metadata"]["labels"]["team"], "a");
+    world.reconcile().await;
+    assert_all_have(&world, &json!(["a", null]));
+
+    let set = world.server.get("statefulsets", "xmpp");
+    let mut claim = set["spec"]["volumeClaimTemplates"][0].clone();
+    claim["metadata"]["labels"]["foreign"] = "kept".into();
+    world
+        .server
+        .put("persistentvolumeclaims", "data-xmpp-0", claim);
+    for (metadata, expected) in [
+        (
+            json!({ "annotations": { "note": "b" } }),
+            json!([null, "b"]),
+        ),
+        (Value::Null, json!([null, null])),
+    ] {
+        set_templates(&mut world, &metadata);
+        for _ in 0..3 {
+            world.reconcile().await;
+        }
+        assert_all_have(&world, &expected);
+        assert_eq!(world.reconcile().await.0, [""; 0]);
+        let now = world.server.get("statefulsets", "xmpp");
+        assert_eq!(now["spec"]["template"], set["spec"]["template"]);
+    }
+
+    let claim = world.server.get("persistentvolumeclaims", "data-xmpp-0");
+    assert_eq!(claim["metadata"]["labels"]["foreign"], "kept");
+}
+
+#[tokio::test]
+async fn a_faulty_template_is_named_and_changes_nothing() {
+    let mut world = World::new();
+    set_templates(&mut world, &json!({ "labels": { "team": "a" } }));
+    for _ in 0..2 {
+        world.reconcile().await;
+    }
+
+    for (key, value, fault) in [
+        ("app.kubernetes.io/instance", "b", "managed by the operator"),
+        ("xmppcluster.dev/bridge", "b", "managed by the operator"),
+        ("a,b", "b", "invalid key"),
+        ("Example.test/team", "b", "invalid key"),
+        ("team", "a b", "invalid value"),
+    ] {
+        set_templates(&mut world, &json!({ "labels": { key: value } }));
+        world.reconcile().await;
+
+        let (_, _, message) = world.condition("Reconciled");
+        let expected = format!("spec.secretTemplate.metadata.labels.{key}: {fault}");
+        assert!(message.contains(&expected), "{message}");
+        assert_all_have(&world, &json!(["a", null]));
+    }
+}
