@@ -31,6 +31,10 @@ pub struct UserDetails {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<String>,
+    /// Whether an earlier user of this name was removed or renamed.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub name_reused: bool,
     /// When the user will be erased, if an erasure is pending. The user is disabled until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasure_due: Option<Timestamp>,

@@ -85,6 +85,14 @@ pub(super) fn was_removed(router: &Router, user: &str) -> bool {
     router.state(THIS).names.contains_key(&checksum(user))
 }
 
+impl Router {
+    /// Whether a user of this name was removed or renamed, even if the name is in use again.
+    #[must_use]
+    pub fn had_former_user(&self, name: BareJid<'_>) -> bool {
+        was_removed(self, name.as_str())
+    }
+}
+
 /// A user was created. `removed_generation` is the highest generation of credentials that a removed user had.
 pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation: u32) {
     if cx.level() < Incarnations::SINCE {

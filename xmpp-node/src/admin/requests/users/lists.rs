@@ -135,6 +135,7 @@ fn details(
     });
 
     UserDetails {
+        name_reused: router.had_former_user(jid),
         name: router.name_of(jid).to_owned(),
         jid: jid.to_string(),
         display_name: membership.name,
