@@ -44,6 +44,20 @@ def test_a_message_arrives_and_the_printed_command_sends_another(bed: Bed, names
         assert "accepted" in run("env", "-C", ROOT, "sh", "-ec", f"{select}; {send} --port {port}")
 
 
+def test_the_printed_environment_has_the_plugin(folder: Path, printed: str) -> None:
+    select = re.search(r"^    (\S.*)", printed, re.MULTILINE)[1]
+    output = run("sh", "-ec", f"{select}; command -v kubectl-xmpp; kubectl xmpp user list")
+    assert output.startswith(f"{folder}/") and "juliet" in output
+
+
+@pytest.mark.usefixtures("printed")
+def test_the_doctor_in_a_pod_has_only_notices_about_dns(namespace: str) -> None:
+    command = ["kubectl", "exec", "--namespace", namespace, "xmpp-0", "--", "xmpp", "doctor", "-o", "json"]
+    # The exit code also depends on the load and the disk of this machine.
+    findings = json.loads(subprocess.run(command, capture_output=True, timeout=CHANGE).stdout)["findings"]
+    assert [it for it in findings if it["code"].startswith("srv_") and it["severity"] != "notice"] == []
+
+
 def test_a_client_logs_in_as_printed(bed: Bed, namespace: str, printed: str) -> None:
     user, domain, password, number = re.search(r"client +(\w+)@(\S+), password (\S+)\s.* (\d+) \(STARTTLS", printed).groups()
     with bed.port(namespace, "pod/xmpp-0", number) as port, closing(connect(port, domain, None)) as client:
