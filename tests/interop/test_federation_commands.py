@@ -260,3 +260,27 @@ def test_federation_needs_release_0_4_and_its_level(harness: Harness) -> None:
         for line in "enable", "block spam.test":
             assert "xmpp cluster level raise" in xmpp(node, f"federation {line}", code=1)
         assert "disabled" in xmpp(node, "federation show") and xmpp(node, "federation disable").startswith("Success")
+
+
+async def test_an_isolated_copy_connects_to_no_server_database_or_bucket(node: Node) -> None:
+    with socket.create_server((node.address, node.cluster.port + CLOSED)) as service:
+        at = f"{node.address}:{node.cluster.port + CLOSED}"
+        xmpp(node, f"federation enable --allow b.test --address b.test={at}")
+        node.kill()
+        node.start(node.binaries / "xmpp-node", "--isolated")
+        node.cluster.settled()
+
+        ann = await Stream.user(node, node.user("ann", "secret"), "secret")
+        ann.send("<message type='chat' to='bob@b.test'><body>hello</body></message>")
+        await eventually(lambda: "isolated copy" in str(node.xmpp("federation", "links")), "the link names the cause")
+
+        bucket = {"name": "files", "endpoint": f"http://{at}", "access_key_id": "xmpp", "secret_access_key": "secret"}
+        for request, fields in (
+            ("move_store", {"postgresql": f"postgresql://xmpp@{at}/chat?sslmode=disable"}),
+            ("set_chat", {"upload": {"url": f"https://{DOMAIN}", "bucket": bucket}}),
+        ):
+            assert "isolated copy" in str(node.exchange(request, fields)), request
+
+        service.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            service.accept()

@@ -9,6 +9,7 @@
 //!   and closes its links in order, so that no other node takes it for dead.
 
 pub(crate) mod acme;
+pub mod copies;
 pub(crate) mod membership;
 mod open_files;
 mod overridden;

@@ -4,6 +4,7 @@ pub mod admission;
 pub mod cgroup;
 pub(crate) mod config_file;
 pub(crate) mod managed;
+pub(crate) mod pod_address;
 mod source;
 pub mod stream_threads;
 pub(crate) mod ticks;

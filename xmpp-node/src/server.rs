@@ -28,7 +28,7 @@ use crate::ports::listener;
 use crate::ports::proxies::Proxies;
 use crate::ports::upload::Files;
 use crate::replication::poison::supervision;
-use crate::runtime::lock;
+use crate::runtime::{lock, managed};
 use crate::security::tls;
 
 /// The minimum interval between checks for changed directory settings.
@@ -176,7 +176,9 @@ impl Node {
         self.spawn(tasks, Self::follow_size);
         self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
         self.spawn(tasks, sync_directories);
-        self.spawn(tasks, Self::follow_acme);
+        if managed::check_not_isolated().is_ok() {
+            self.spawn(tasks, Self::follow_acme);
+        }
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {

@@ -109,6 +109,9 @@ impl ClusterCommand {
             | Self::Recover { .. }
             | Self::Skip(_)
             | Self::TransferLeader { .. } => {}
+            Self::Reach { .. } => managed::refuse_with(
+                "members find each other by their pod names; the conditions of the XmppCluster say what they wait for",
+            )?,
             Self::Dns => managed::refuse_with(
                 "set spec.expose, and read the DNS records from status.dns.zone",
             )?,

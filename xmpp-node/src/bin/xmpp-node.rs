@@ -17,6 +17,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 use xmpp_node::log_filter::with_present_paths;
+use xmpp_node::node::copies::{self, Origin};
 use xmpp_node::poison::supervision;
 use xmpp_node::settings::Settings;
 use xmpp_node::tls::authorities::renew_before_start;
@@ -47,6 +48,12 @@ struct Arguments {
     /// Halt the node if applying one step of the Raft log takes longer than this timeout.
     #[arg(long, value_name = "SECONDS", env = "XMPP_NODE_APPLY_TIMEOUT", default_value_t = supervision::DEFAULT_TIMEOUT.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
     apply_timeout: u64,
+    /// Set by the operator: accept a volume that was copied from this XmppCluster.
+    #[arg(long, value_name = "NAMESPACE/NAME")]
+    copy_of: Option<String>,
+    /// Set by the operator: do not connect to PostgreSQL, the bucket for files, an ACME CA or remote XMPP servers.
+    #[arg(long)]
+    isolated: bool,
     /// Log filter, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
@@ -153,6 +160,13 @@ fn main() -> ExitCode {
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
+    }
+    let origin = Origin {
+        copy_of: arguments.copy_of.as_deref(),
+        is_isolated: arguments.isolated,
+    };
+    if let Err(error) = copies::admit(&settings, origin) {
+        return fail(&format_args!("{error:#}"));
     }
     supervision::enable(Duration::from_secs(arguments.apply_timeout));
     // The serving thread. Streams get further ones when they need them, and the log has its own.

@@ -57,6 +57,7 @@ use crate::connection::{Completer, Welcome};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
 use crate::replication::proposals::Proposals;
+use crate::runtime::managed;
 
 /// The outgoing links of this node.
 #[derive(Debug)]
@@ -243,6 +244,9 @@ impl Links {
     }
 
     async fn discover(&self, remote: &str) -> Result<Discovered, Failure> {
+        // A copy would resend queued stanzas and push notifications in the name of its original.
+        managed::check_not_isolated().map_err(|why| Failure::new(LinkFault::Connect, why))?;
+
         let destination = Destination::new(federation::settings(&self.applied.router()), remote);
         destination.discover(&*self.network).await
     }

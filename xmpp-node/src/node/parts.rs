@@ -25,6 +25,8 @@ use crate::ports::proxies::Proxies;
 use crate::replication::consensus::{Local, Timing};
 use crate::replication::peer::{self, Certified};
 use crate::runtime::admission::Bounds;
+use crate::runtime::managed;
+use crate::runtime::pod_address::PodAddress;
 use crate::security::identity::Identity;
 use crate::security::tls::{self, IdentityError, PeerIdentity, Role, Tls};
 
@@ -168,7 +170,11 @@ fn peer_settings(settings: &Settings) -> peer::Settings {
     let usual = peer::Settings::default();
     // The first connection to a member must succeed before anything is known of the way there.
     let longest = timing(settings).longest_round_trip();
+    let address = settings.advertise.to_string();
+    let pod = PodAddress::parse(&address).filter(|_| !managed::resource().is_empty());
+
     peer::Settings {
+        pod_suffix: pod.map(|it| it.suffix.to_owned()),
         ping_after: usual.ping_after.min(settings.timing.silence / 3),
         connect_timeout: usual.connect_timeout.max(longest),
         handshake_timeout: usual.handshake_timeout.max(4 * longest),

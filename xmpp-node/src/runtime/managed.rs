@@ -1,5 +1,7 @@
-//! Words advice for a node in a pod, where the `XmppCluster` replaces the configuration file and
-//! many commands.
+//! What differs for a node in a pod: its advice, because the `XmppCluster` replaces the
+//! configuration file and many commands, and whether it is an isolated copy of another cluster.
+
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use xmpp_doctor::{Fix, Platform};
 
@@ -12,6 +14,24 @@ pub(crate) fn resource() -> String {
 pub(crate) fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> String {
     Fix::either(on_hosts, on_kubernetes).on(&Platform::current())
 }
+
+/// Keeps this process away from the database, the bucket and the remote servers in its state.
+pub(crate) fn isolate() {
+    IS_ISOLATED.store(true, Ordering::Release);
+}
+
+/// Fails with an explanation if this process must not use external services.
+pub(crate) fn check_not_isolated() -> Result<(), String> {
+    match IS_ISOLATED.load(Ordering::Acquire) {
+        true => Err(ISOLATED.to_owned()),
+        false => Ok(()),
+    }
+}
+
+static IS_ISOLATED: AtomicBool = AtomicBool::new(false);
+
+const ISOLATED: &str = "this cluster is an isolated copy, which connects to no database, bucket \
+     or remote server: see the condition Isolated of the XmppCluster";
 
 /// How a pod gets rid of a damaged data directory.
 pub(crate) const REPLACE_MEMBER: &str = "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, \

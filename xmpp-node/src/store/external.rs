@@ -18,6 +18,7 @@ use zeroize::Zeroizing;
 
 use super::backend::{Backend, Place, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
+use crate::runtime::managed;
 use crate::security::sealing::{SealingError, SealingKey};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that takes over gets the last commits again.
@@ -59,6 +60,8 @@ impl Login {
         cluster: &str,
         epochs: &[Epoch],
     ) -> Result<Arc<dyn Shared>, Error> {
+        managed::check_not_isolated().map_err(Error::Failed)?;
+
         let (url, _) = self.0.split_once('\n').unwrap_or((&self.0, ""));
         xmpp_store::postgresql(url, self.ca(), cluster, epochs)
     }

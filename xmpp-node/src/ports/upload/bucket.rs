@@ -23,6 +23,7 @@ use xmpp_node_api::admin::{Upload, UploadBucket};
 use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
+use crate::runtime::managed;
 use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
 /// What the sealed settings are bound to. No domain and no user has such a name.
@@ -78,6 +79,8 @@ impl Opened {
 impl Bucket {
     /// Sends nothing yet. Without a `style`, it uses the likely one.
     pub(crate) fn new(settings: &UploadBucket, style: Option<Style>) -> Result<Self, String> {
+        managed::check_not_isolated()?;
+
         let endpoint =
             Url::parse(&settings.endpoint).map_err(|error| format!("invalid endpoint: {error}"))?;
         let authorities = settings

@@ -21,6 +21,7 @@ use super::link::LinkCore;
 use super::pipe::Pipe;
 use super::registry::Registry;
 use super::socket::{TcpStream, lookup_host};
+use crate::runtime::pod_address::PodAddress;
 
 /// Everything that dialling needs besides the address.
 #[derive(Clone)]
@@ -41,6 +42,9 @@ impl Dialer {
         slack: Duration,
         heard: &Heard,
     ) -> Result<Opened, DialError> {
+        let nearby = in_own_namespace(address, &self.settings);
+        let address = nearby.as_deref().unwrap_or(address);
+
         let unresolved = |source| DialError::Resolve {
             address: address.into(),
             source,
@@ -243,6 +247,12 @@ fn cause(error: &DialError) -> Option<String> {
     std::error::Error::source(error).map(ToString::to_string)
 }
 
+/// The address of the pod of the same name beside this one; see [`Settings::pod_suffix`].
+fn in_own_namespace(address: &str, settings: &Settings) -> Option<String> {
+    let suffix = settings.pod_suffix.as_ref()?;
+    Some(format!("{}.{suffix}", PodAddress::parse(address)?.pod))
+}
+
 /// `host` of `host:port`, without the brackets of an IPv6 address.
 fn host_of(address: &str) -> &str {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
@@ -283,6 +293,20 @@ mod tests {
         assert_eq!(whole, settings.retry_most);
         pause.reset();
         assert!(pause.next() <= settings.retry_first);
+    }
+
+    #[test]
+    fn a_pod_dials_only_pods_of_its_own_namespace_and_dns_domain() {
+        let stored = "xmpp-1.xmpp-nodes.chat.svc.cluster.local:7222";
+        let in_pod = Settings {
+            pod_suffix: Some("xmpp-nodes.drill.svc.k8s.test:7222".to_owned()),
+            ..Settings::default()
+        };
+
+        let dialled = in_own_namespace(stored, &in_pod).expect("a pod");
+        assert_eq!(dialled, "xmpp-1.xmpp-nodes.drill.svc.k8s.test:7222");
+        assert_eq!(in_own_namespace("10.0.0.7:7222", &in_pod), None);
+        assert_eq!(in_own_namespace(stored, &Settings::default()), None);
     }
 
     #[test]

@@ -26,6 +26,9 @@ pub struct Settings {
     pub refused_retry: Duration,
     /// Bytes that wait in front of one link. Default [`QUEUE_BYTES`].
     pub queue_bytes: usize,
+    /// In a pod of the operator: what follows the pod's name in its own address. Other pods are
+    /// dialled with this suffix, whichever namespace or DNS domain the stored addresses have.
+    pub pod_suffix: Option<String>,
 }
 
 impl Default for Settings {
@@ -39,6 +42,7 @@ impl Default for Settings {
             retry_most: Duration::from_millis(500),
             refused_retry: Duration::from_secs(2),
             queue_bytes: QUEUE_BYTES,
+            pod_suffix: None,
         }
     }
 }
