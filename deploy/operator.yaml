@@ -4213,8 +4213,6 @@ spec:
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
               value: "localhost/xmpp-node:0.5.0"
-            - name: XMPP_CLUSTER_DOMAIN
-              value: "cluster.local"
             - name: XMPP_LOG
               value: "info"
           ports:

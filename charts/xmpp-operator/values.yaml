@@ -31,8 +31,8 @@ watchNamespaces: []
 # that can read every Secret in the Kubernetes cluster.
 watchAllNamespaces: false
 
-# DNS domain of the Kubernetes cluster.
-clusterDomain: cluster.local
+# DNS domain of the Kubernetes cluster, such as `cluster.local`. If it is empty, the operator detects it.
+clusterDomain: ""
 
 # Log filter of the operator, such as `info` or `warn,xmpp_operator=debug`.
 logFilter: info

@@ -4,6 +4,8 @@
 //! **Between reconciliations the operator asks the members, not the API server.** A cluster at rest therefore costs the API server no requests
 //! at all; the only regular one is the renewal of the operator's Lease.
 
+pub mod domain;
+
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

@@ -12,6 +12,7 @@ use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
 use xmpp_operator::api::Access;
 use xmpp_operator::controller;
+use xmpp_operator::controller::domain::cluster_domain;
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
@@ -43,14 +44,9 @@ struct Arguments {
     /// Default member image, used when `spec.image` is not set.
     #[arg(long, value_name = "IMAGE", env = "XMPP_NODE_IMAGE", default_value = concat!("localhost/xmpp-node:", env!("CARGO_PKG_VERSION")))]
     node_image: String,
-    /// DNS domain of the Kubernetes cluster.
-    #[arg(
-        long,
-        value_name = "DOMAIN",
-        env = "XMPP_CLUSTER_DOMAIN",
-        default_value = "cluster.local"
-    )]
-    cluster_domain: String,
+    /// DNS domain of the Kubernetes cluster. Default: detected from the pod's DNS search list, or else `cluster.local`.
+    #[arg(long, value_name = "DOMAIN", env = "XMPP_CLUSTER_DOMAIN")]
+    cluster_domain: Option<String>,
     /// Listen address for the health and metrics endpoints.
     #[arg(
         long,
@@ -146,7 +142,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         .groups;
     let settings = Settings {
         image: arguments.node_image,
-        zone: arguments.cluster_domain,
+        zone: cluster_domain(arguments.cluster_domain),
         namespace: namespace.clone(),
         assigns_users: groups.iter().any(|one| one.name == "security.openshift.io"),
         operator,

@@ -58,8 +58,10 @@ spec:
               value: {{ include "xmpp-operator.name" . | quote }}
             - name: XMPP_NODE_IMAGE
               value: {{ include "xmpp-operator.nodeImage" . | quote }}
+            {{- with .Values.clusterDomain }}
             - name: XMPP_CLUSTER_DOMAIN
-              value: {{ .Values.clusterDomain | quote }}
+              value: {{ . | quote }}
+            {{- end }}
             - name: XMPP_LOG
               value: {{ .Values.logFilter | quote }}
             {{- with .Values.extraEnv }}
