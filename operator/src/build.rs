@@ -101,6 +101,11 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
         let at = "spec.serviceTemplate";
         template::merge_metadata(&mut service["metadata"], given, at)?;
     }
+    for service in &mut services {
+        if let Some(Value::Object(annotations)) = service.pointer_mut("/metadata/annotations") {
+            annotations.retain(|key, _| !cluster.withholds_annotation(key));
+        }
+    }
     objects.extend(services);
     if cluster.spec.has_network_policy() {
         objects.push(network::policy(cluster, &inputs.outgoing));

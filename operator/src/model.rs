@@ -4,8 +4,10 @@ mod address;
 pub mod cluster;
 mod condition;
 mod exposure;
+mod failures;
 pub mod grace;
 pub mod names;
+pub mod origin;
 mod quantity;
 pub mod release;
 mod step;
@@ -17,6 +19,7 @@ use xmpp_node_client::text::loss;
 pub use self::address::ExternalAddress;
 pub(crate) use self::address::network;
 pub use self::condition::Verdict;
+pub use self::failures::Failures;
 pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};
 
@@ -112,12 +115,12 @@ impl SurvivingMembers {
             return (
                 Step::Recover { pod: name.clone() },
                 format!(
-                    "{lost} lost their volumes, and an administrator confirmed recovery from {name}"
+                    "{lost} lost their volumes or have outdated ones, and an administrator confirmed recovery from {name}"
                 ),
             );
         }
         let why = format!(
-            "{lost} lost their volumes, so the cluster cannot regain quorum. {}. To recover from {name}, run `{}`",
+            "{lost} lost their volumes or have outdated ones, so the cluster cannot regain quorum. {}. To recover from {name}, run `{}`",
             loss(&self.survivors),
             self.command
         );

@@ -4,7 +4,8 @@
 //! |---|---|---|
 //! | 1 | the cluster is paused | none |
 //! | | the cluster is hibernated | none; it has no pods, and everything else stays |
-//! | 2 | an outdated pod does not run | restart it |
+//! | | the cluster is a restored copy that cannot start yet | none: see [`copies`] |
+//! | 2 | an outdated pod does not run, has not joined, or cannot elect a leader | restart it |
 //! | 3 | no member was ever initialised | initialise the pod with ordinal 0, alone, and record it; or restore a backup there |
 //! | 4 | all volumes are empty although the cluster was started before | wait for a typed confirmation |
 //! | 5 | there is no leader | wait; if a majority is lost for good, for a typed confirmation to go on with one member |
@@ -30,6 +31,8 @@
 //!
 //! **A store that is still needed** keeps its volume: see `stores`.
 //!
+//! **A step that keeps failing** lets the later steps pass, since one of them may be its correction.
+//!
 //! **Members join one at a time.** Each new voter raises the number of live members together with the majority that is needed. A
 //! cluster on its way from three members over four to five therefore never survives fewer failures than it did before.
 //!
@@ -51,7 +54,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
     let (step, why) = next(names, view);
     let replicas = match step {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
-        Step::Wait(Waiting::Hibernated) => 0,
+        Step::Wait(Waiting::Hibernated | Waiting::Separation | Waiting::Copy) => 0,
         Step::Shrink => view.wanted,
         _ => keep,
     };
@@ -98,6 +101,9 @@ fn next(names: &Names, view: &View) -> Next {
              the cluster",
         );
     }
+    if let Some((what, why)) = &view.copy_waits {
+        return wait(*what, why);
+    }
     if let Some(broken) = broken(view) {
         return broken;
     }
@@ -106,33 +112,42 @@ fn next(names: &Names, view: &View) -> Next {
     }
     let id = match &view.record {
         Record::Started(id) => id,
-        Record::New(id) => return first_start(view, id),
+        Record::New(id) => {
+            return repair::without_leader(view).unwrap_or_else(|| first_start(view, id));
+        }
         Record::Lost => return recover_record(view),
     };
     let Some(group) = view.group() else {
         let surviving = view.surviving.as_ref().map(SurvivingMembers::next);
-        return surviving.unwrap_or_else(|| leaderless(names, view, id));
+        let next = surviving.or_else(|| repair::without_leader(view));
+        return next.unwrap_or_else(|| leaderless(names, view, id));
     };
     let steps = [
         group::remove_ghost,
+        repair::before_join,
         group::join,
         group::scale_down,
         group::delete_volume,
         group::replace,
-        group::roll,
+        rolling::roll,
         group::serve,
     ];
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait for each other for ever.
-    let mut waits = None;
+    let (mut waits, mut failing) = (None, Vec::new());
     for step in steps {
         let next = step(names, view, &group).map(|next| divergence::guard(names, view, next));
         match next.map(|next| stores::guard(view, &group, next)) {
             Some((Step::Wait(what), why)) => waits = waits.or(Some((Step::Wait(what), why))),
+            Some(found) if view.failures.persist(&found.0) => failing.push(found),
             Some(found) => return found,
             None => {}
         }
     }
-    waits.unwrap_or_else(|| match view.unobserved {
+
+    let retry = failing
+        .into_iter()
+        .min_by_key(|it| view.failures.count(&it.0));
+    retry.or(waits).unwrap_or_else(|| match view.unobserved {
         true => wait(Waiting::Controllers, UNOBSERVED),
         false => (Step::Rest, "the cluster is in the desired state".to_owned()),
     })
@@ -277,9 +292,13 @@ fn trouble(pod: &Pod) -> String {
     }
 }
 
+pub mod copies;
 pub mod disruption;
 mod divergence;
 mod group;
+pub(crate) mod origin;
+mod repair;
+mod rolling;
 #[cfg(test)]
 mod simulation;
 mod stores;

@@ -5,6 +5,7 @@
 //! | # | Step | Module | Does | In | Out |
 //! |---|---|---|---|---|---|
 //! | 1 | observe | [`crate::observe`] | *reads* the cluster's objects and Secrets | [`Cluster`] | [`Observed`] |
+//! | | separate | `copies` | *writes* the origin of a restored copy, and discards its internal CA; the reconciliation then ends | `Observed` | `Cluster` |
 //! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the reconciliation then ends | `Observed` | |
 //! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
 //! | 4 | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
@@ -44,6 +45,7 @@ use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::{Plan, Record, Step};
 use crate::observe::{Observed, observe};
+use crate::plan::origin::origin;
 use crate::plan::plan;
 use crate::plan::update::Update;
 use crate::report::dns::Dns;
@@ -55,6 +57,7 @@ mod build;
 mod chat;
 mod conclude;
 mod conflicts;
+mod copies;
 mod create;
 mod disruption;
 mod domains;
@@ -230,6 +233,12 @@ impl Reconciler {
         if let Some(misfit) = observed.misfit(cluster) {
             return Err(ReconcileError::Misfit(misfit));
         }
+
+        let cluster = &cluster.with_origin(origin(resource, cluster, &observed));
+        if self.separate(resource, cluster, &observed).await? {
+            return Ok(Outcome::incomplete());
+        }
+
         let mut done = Done::default();
         if self
             .create_missing(cluster, &observed, now, &mut done)
@@ -248,6 +257,8 @@ impl Reconciler {
         let secrets = &observed.secrets;
         view.restoring = restoring::progress(cluster, &backup_jobs, secrets, &view.record, now);
         view.surviving = recovery::ask(cluster, &members, &view).await;
+        view.copy_waits = crate::plan::copies::obstacle(cluster, &observed);
+        view.failures = self.memory.of(cluster, |memory| memory.failures.clone());
         let plan = plan(&cluster.names, &view);
         let ctx = ReconcileContext {
             resource,
@@ -293,6 +304,7 @@ impl Reconciler {
             done.note(self.correct_trust(ctx).await)?;
             return Ok(plan);
         }
+        done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
         volumes::complete_stateful_set(ctx, &mut built.objects);
         self.reconcile_retention(ctx, done).await?;

@@ -1,7 +1,8 @@
 //! Goes on with one member when a majority has lost its volumes for good, once an administrator has named it in an annotation. Pure, but for
 //! [`ask`].
 //!
-//! A member is *lost* if an empty node answers in its pod: its volume was replaced. A member that merely does not
+//! A member is *lost* if an empty node answers in its pod: its volume was replaced. So is one whose volume is older than
+//! what it had confirmed, as after a restore of snapshots that were taken at different times. A member that merely does not
 //! answer may still come back, so it does not count as lost. If its machine is gone for good, somebody deletes its claim and its pod.
 //!
 //! The consent names the member, and the term in which its log ends. Each leader begins a new term, so the same annotation is no consent
@@ -11,7 +12,7 @@ use std::cmp::Reverse;
 
 use futures::future::join_all;
 use xmpp_node_api::admin::{Survivors, call};
-use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
+use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED};
 
 use crate::members::Members;
 use crate::members::view::View;
@@ -75,7 +76,14 @@ pub fn lost(view: &View) -> Option<Vec<String>> {
         let pod = view.named(name);
         pod.is_some_and(|pod| pod.is_empty() && pod.node.as_ref().is_some_and(|node| node.id != id))
     };
-    let lost = voters.filter(|peer| replaced(&peer.name, peer.id));
-    let lost: Vec<String> = lost.map(|peer| peer.name.clone()).collect();
+    let is_outdated = |name: &str| {
+        let node = view.named(name).and_then(|pod| pod.node.as_ref());
+        node.is_some_and(|node| node.ready.reason == OUTDATED)
+    };
+
+    let own = (survivor.role != NodeRole::Learner).then_some((&survivor.name, survivor.id));
+    let voters = own.into_iter().chain(voters.map(|it| (&it.name, it.id)));
+    let lost = voters.filter(|(name, id)| replaced(name, *id) || is_outdated(name));
+    let lost: Vec<String> = lost.map(|(name, _)| name.clone()).collect();
     (count - lost.len() <= count / 2).then_some(lost)
 }

@@ -15,6 +15,7 @@ use crate::model::names::{
     ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVES_WEB,
     SERVING,
 };
+use crate::model::origin::Origin;
 
 /// Directory of a member's state.
 pub(super) const DATA_DIR: &str = "/var/lib/xmpp";
@@ -237,13 +238,17 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Value {
     ]);
     let mount =
         |name: &str, path: &str| json!({ "name": name, "mountPath": path, "readOnly": true });
+    let file = format!("{CONFIG_DIR}/$(POD_NAME).toml");
+    let mut arguments = vec!["--config".to_owned(), file];
+    arguments.extend(cluster.origin.iter().flat_map(Origin::arguments));
+
     json!({
         "name": CONTAINER,
         "image": cluster.image(),
         "imagePullPolicy": pull_policy(cluster),
         // The last words of a node that stops are shown in the status.
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        "args": ["--config", format!("{CONFIG_DIR}/$(POD_NAME).toml")],
+        "args": arguments,
         "env": [
             { "name": "POD_NAME", "valueFrom": { "fieldRef": { "fieldPath": "metadata.name" } } },
             // The `xmpp` command line in the pod reads these two: the node's directory, and who manages the node.

@@ -4,7 +4,7 @@
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
-use crate::model::{Diagnosis, Record, Restoring, SurvivingMembers};
+use crate::model::{Diagnosis, Failures, Record, Restoring, SurvivingMembers, Waiting};
 
 mod judge;
 mod store;
@@ -40,6 +40,10 @@ pub struct View {
     pub restoring: Option<Restoring>,
     /// What is left of a cluster that cannot get its majority back.
     pub surviving: Option<SurvivingMembers>,
+    /// What holds back the members of a restored copy, with an explanation.
+    pub copy_waits: Option<(Waiting, String)>,
+    /// The steps that have failed in the last reconciliations.
+    pub failures: Failures,
 }
 
 /// A member's volume, by its claim. It stays when its pod is deleted, and when the StatefulSet gets fewer replicas.
@@ -138,6 +142,15 @@ impl Group {
     #[must_use]
     pub fn member(&self, name: &str) -> Option<&Member> {
         self.members.iter().find(|member| member.name == name)
+    }
+
+    /// The member that runs in a pod. A node with an empty volume only has the name of one.
+    #[must_use]
+    pub fn member_in(&self, pod: &Pod) -> Option<&Member> {
+        match &pod.node {
+            Some(node) => self.members.iter().find(|member| member.id == node.id),
+            None => self.member(&pod.name),
+        }
     }
 
     /// The members that vote.

@@ -10,6 +10,7 @@ use crate::model::names::{
     CLIENT_PORTS, COMPONENT_PORT, COMPONENT_PORT_NAME, JITSI_HTTP_PORT, NOT_PRUNED, Names,
     SERVER_PORTS, WEB_SOCKET_PORT_NAME,
 };
+use crate::model::origin::Origin;
 
 /// Settings from the operator's command line that all clusters share.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +42,8 @@ pub struct Cluster {
     pub annotations: BTreeMap<String, String>,
     /// The operator's settings.
     pub settings: Settings,
+    /// Where it comes from, if a reconciliation has found it to be a copy.
+    pub origin: Option<Origin>,
 }
 
 impl Cluster {
@@ -71,6 +74,7 @@ impl Cluster {
             spec,
             annotations: meta.annotations.clone().unwrap_or_default(),
             settings: settings.clone(),
+            origin: None,
         }
     }
 

@@ -12,3 +12,17 @@ pub struct Verdict {
     /// Its message.
     pub message: String,
 }
+
+/// Whether a condition reports a problem. A new type does so by being false, and needs no entry here.
+#[must_use]
+pub fn is_problem(condition: &Condition) -> bool {
+    let bad = match condition.type_.as_str() {
+        "Progressing" | "UpdateAvailable" => return false,
+        "Conflict" | "Degraded" | "ErasurePending" | "Isolated" => "True",
+        _ => "False",
+    };
+
+    // The owner wants it so, and every new member fills its store.
+    let is_usual = matches!(condition.reason.as_str(), "Hibernated" | "StoreFilling");
+    condition.status == bad && !is_usual
+}

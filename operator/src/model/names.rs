@@ -61,6 +61,11 @@ pub const UPDATE: &str = "xmppcluster.dev/update";
 /// Annotation of an `XmppCluster`: the operator notes here the id of the cluster that it has started. A resource that comes back without
 /// its data, as from a backup of manifests alone, thus does not start empty in silence.
 pub const CLUSTER_ID: &str = "xmppcluster.dev/cluster-id";
+/// Annotation of an `XmppCluster`: declares its volumes a copy. The value is `<original>:<copy>`,
+/// each as `<namespace>/<name>`.
+pub const COPY_OF: &str = "xmppcluster.dev/copy-of";
+/// Annotation of an `XmppCluster`: confirms that its original is gone. The value is as in [`COPY_OF`].
+pub const TAKE_OVER: &str = "xmppcluster.dev/take-over";
 /// Annotation of a StatefulSet: the operator that serves the cluster, as `<namespace>/<lease>`.
 pub const OPERATOR: &str = "xmppcluster.dev/operator";
 /// Annotation of a StatefulSet: changes once a minute while pods cannot be created, which makes Kubernetes try again.
@@ -102,6 +107,12 @@ impl Names {
     #[must_use]
     pub fn cluster(&self) -> &str {
         &self.cluster
+    }
+
+    /// The `XmppCluster`, as `<namespace>/<name>`.
+    #[must_use]
+    pub fn resource(&self) -> String {
+        format!("{}/{}", self.namespace, self.cluster)
     }
 
     /// The governing Service of the StatefulSet, by which members find each other.

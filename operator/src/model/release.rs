@@ -29,6 +29,8 @@ impl Release {
     pub const PHONES: Self = Self::new(0, 4, 0);
     /// The first release that knows the section `[federation]`.
     pub const FEDERATION: Self = Self::new(0, 4, 0);
+    /// The first release that can run as a copy without contacting its original.
+    pub const COPIES: Self = Self::new(0, 5, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

@@ -140,6 +140,10 @@ pub enum Waiting {
     RestoreFailed,
     /// An administrator confirms that the cluster goes on with one member, since a majority has lost its volumes.
     Recovery,
+    /// The pods end that were restored from another `XmppCluster`.
+    Separation,
+    /// An administrator takes the step without which a restored copy cannot start.
+    Copy,
 }
 
 impl Step {

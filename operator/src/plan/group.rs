@@ -1,4 +1,4 @@
-//! Steps of a cluster that has a leader: members join, leave, are replaced or restarted.
+//! Steps of a cluster that has a leader: members join, leave or are replaced.
 
 use super::{Next, Step, Waiting, trouble, wait};
 use crate::members::view::{Group, Member, Pod, View};
@@ -231,103 +231,11 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
 }
 
 /// Whether each member that is wanted votes.
-fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
+pub(super) fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
     (0..view.wanted).all(|ordinal| {
         let member = group.member(&names.pod(ordinal));
         member.is_some_and(|member| member.votes)
     })
-}
-
-/// Restarts outdated pods, one at a time.
-pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
-    let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
-    let mut outdated: Vec<&Pod> = lasting.filter(|pod| pod.outdated).collect();
-    if outdated.is_empty() {
-        return None;
-    }
-    // While a member is still to join there are too few voters. `join` names it.
-    if !all_vote(names, view, group) {
-        return None;
-    }
-    // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose store is not complete, and the leader
-    // last; the others follow from the highest ordinal down.
-    outdated.sort_by_key(|pod| {
-        let leads = pod.name == group.leader;
-        let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
-        (
-            pod.node.is_some(),
-            pod.ready && well,
-            pod.has_complete_store(),
-            leads,
-            -pod.ordinal,
-        )
-    });
-    let pod = *outdated.first()?;
-    if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {
-        return Some(wait(
-            Waiting::Pods,
-            format!("{} is terminating", other.name),
-        ));
-    }
-    // A group has two voters only on its way to one or to three, and that change comes first.
-    let voter = group.member(&pod.name).is_some_and(|member| member.votes);
-    if voter && group.voters().count() == 2 {
-        return Some(wait(
-            Waiting::Members,
-            format!(
-                "{} needs a restart, but the cluster has only two voters and needs both for quorum",
-                pod.name
-            ),
-        ));
-    }
-    if let Some(weak) = group.weak_beside(&pod.name) {
-        return Some(wait(
-            Waiting::Members,
-            format!(
-                "{} needs a restart, but {} {}",
-                pod.name,
-                weak.name,
-                weak.weakness()
-            ),
-        ));
-    }
-    let unready = view.pods.iter().find(|other| {
-        let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
-        // A container beside the member can keep a pod out of the Services. A template that does so must not reach all pods.
-        other.name != pod.name && (!ready || (pod.ready && !other.ready))
-    });
-    if let Some(unready) = unready {
-        return Some(wait(
-            Waiting::Members,
-            format!(
-                "{} needs a restart, but {} is not ready",
-                pod.name, unready.name
-            ),
-        ));
-    }
-    if let Some(drain) = drain(view, &[pod]) {
-        return Some(drain);
-    }
-    if pod.name == group.leader && group.voters().count() > 1 {
-        return Some(transfer_from(
-            group,
-            &format!(
-                "{} is the leader and the last member that needs a restart",
-                pod.name
-            ),
-        ));
-    }
-    Some((
-        Step::Restart {
-            pod: pod.name.clone(),
-            uid: pod.uid.clone(),
-            ask: true,
-        },
-        format!(
-            "{} is outdated, and all other members are healthy",
-            pod.name
-        ),
-    ))
 }
 
 /// Lets a drained pod serve again if it is to stay.
@@ -350,7 +258,7 @@ pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
 }
 
 /// Drains running pods before they are deleted. `None` if they are drained already, or if no other pod serves.
-fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
+pub(super) fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
     let goes = |pod: &Pod| going.iter().any(|going| going.name == pod.name);
     let serves = |pod: &Pod| pod.serving && pod.node.as_ref().is_some_and(|node| node.ready.ok);
     if !view.pods.iter().any(|pod| !goes(pod) && serves(pod)) {
@@ -377,7 +285,7 @@ fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
     Some(wait(Waiting::Drain, why))
 }
 
-fn transfer_from(group: &Group, why: &str) -> Next {
+pub(super) fn transfer_from(group: &Group, why: &str) -> Next {
     let other = group
         .voters()
         .find(|member| member.name != group.leader && member.is_good());

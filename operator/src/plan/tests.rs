@@ -11,6 +11,7 @@ use crate::members::view::Volume;
 use crate::model::Diagnosis;
 
 mod mishaps;
+mod repair;
 pub(crate) mod stores;
 
 pub(crate) fn names() -> Names {
@@ -214,27 +215,6 @@ fn paused_changes_nothing_not_even_the_number_of_pods() {
     view.wanted = 5;
     let plan = plan(&names(), &view);
     assert_eq!((plan.replicas, plan.step), (3, Step::Wait(Waiting::Paused)));
-}
-
-#[test]
-fn what_does_not_run_anyway_is_mended_first_whatever_the_quorum() {
-    let mut view = three();
-    for at in [1, 2] {
-        view.pods[at].outdated = true;
-        view.pods[at].running = false;
-        view.pods[at].node = None;
-        view.pods[at].trouble = Some(Diagnosis {
-            reason: "ImagePullBackOff".to_owned(),
-            message: String::new(),
-        });
-    }
-    view.pods[0].node = None;
-    let first = Step::Restart {
-        pod: "xmpp-1".to_owned(),
-        uid: "uid-1".to_owned(),
-        ask: false,
-    };
-    assert_eq!(step(&view), first);
 }
 
 #[test]

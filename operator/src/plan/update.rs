@@ -85,7 +85,14 @@ pub fn build(
         possible.spec.image = Some(running.image().to_owned());
     }
     let cluster = &possible;
-    let asked = hash(&concerns_pods(&cluster.spec));
+
+    let mut spec = concerns_pods(&cluster.spec);
+    // A copy cannot keep the template of its original.
+    if let Some(origin) = &cluster.origin {
+        spec["origin"] = json!([cluster.names.resource(), origin.arguments()]);
+    }
+    let asked = hash(&spec);
+
     let mut objects = build(cluster)?;
     let Some(built) = stateful_set(&mut objects).map(|set| mark(set, &asked)) else {
         return Ok((objects, None));
@@ -95,7 +102,7 @@ pub fn build(
     else {
         return Ok((objects, None));
     };
-    if running.was_built_for(&asked, &cluster.spec) {
+    if running.was_built_for(&asked, cluster) {
         running.keep(&mut objects, &asked);
         return Ok((objects, Some(update)));
     }
@@ -177,14 +184,14 @@ impl Running<'_> {
     }
 
     /// Whether the present template was built for what the spec says about pods.
-    fn was_built_for(&self, asked: &str, spec: &XmppClusterSpec) -> bool {
+    fn was_built_for(&self, asked: &str, cluster: &Cluster) -> bool {
         // The hash of operator 0.2.0 does not say whether a proxy is in front.
-        let mut former = concerns_pods(spec);
+        let mut former = concerns_pods(&cluster.spec);
         former.as_object_mut().map(|it| it.remove(PROXIED));
         match self.annotation(ASKED) {
             Some(before) if before == asked => true,
             Some(before) if before != hash(&former) => false,
-            _ => self.spec_was_seen,
+            _ => self.spec_was_seen && cluster.origin.is_none(),
         }
     }
 
@@ -272,8 +279,7 @@ pub fn container(template: &Value) -> &Value {
     node.unwrap_or(&Value::Null)
 }
 
-/// The spec without the fields that never change a pod or its configuration file. A field that is not listed here counts as one that
-/// does.
+/// The spec without the fields that never change a pod or its configuration file.
 fn concerns_pods(spec: &XmppClusterSpec) -> Value {
     let is_proxied = spec.web_socket().is_some_and(WebSocketSpec::is_proxied);
     let mut spec = json!(spec);
@@ -281,30 +287,8 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
         spec[PROXIED] = true.into();
     }
     if let Some(fields) = spec.as_object_mut() {
-        for other in [
-            "replicas",
-            "bridges",
-            "drainSeconds",
-            "serviceTemplate",
-            "secretTemplate",
-            "volumeClaimTemplate",
-            "networkPolicy",
-            "storage",
-            "expose",
-            "backup",
-            "restoreFrom",
-            "paused",
-            "updatePolicy",
-            "updateWindow",
-            "hibernated",
-            "rooms",
-            "chat",
-            "domains",
-            "roomServices",
-            "federation",
-            "erasureGracePeriodSeconds",
-        ] {
-            fields.remove(other);
+        for other in NOT_OF_PODS {
+            fields.remove(*other);
         }
     }
     if let Some(limits) = spec.get_mut("limits").and_then(Value::as_object_mut) {
@@ -336,6 +320,33 @@ fn without_nulls(value: &Value) -> Value {
         other => other.clone(),
     }
 }
+
+/// The fields of the spec that never change a pod or its configuration file.
+const NOT_OF_PODS: &[&str] = &[
+    "replicas",
+    "bridges",
+    "bridgeResources",
+    "drainSeconds",
+    "serviceTemplate",
+    "secretTemplate",
+    "volumeClaimTemplate",
+    "networkPolicy",
+    "storage",
+    "expose",
+    "backup",
+    "jobTemplate",
+    "restoreFrom",
+    "paused",
+    "updatePolicy",
+    "updateWindow",
+    "hibernated",
+    "rooms",
+    "chat",
+    "domains",
+    "roomServices",
+    "federation",
+    "erasureGracePeriodSeconds",
+];
 
 #[cfg(test)]
 mod tests;

@@ -17,6 +17,8 @@ use crate::crd::XmppCluster;
 use crate::members::view::{View, judge};
 use crate::model::cluster::{Cluster, Settings};
 use crate::observe::Observed;
+use crate::plan::copies;
+use crate::plan::origin::origin;
 
 /// One cluster, as far as the plugin's user may see it.
 pub(super) struct Picture {
@@ -84,6 +86,8 @@ impl Picture {
             }
             told |= closed.is_forbidden();
         }
+
+        let cluster = cluster.with_origin(origin(&resource, &cluster, &observed));
         Ok(Self {
             resource,
             cluster,
@@ -103,6 +107,7 @@ impl Picture {
         });
         let answers = answers.collect();
         let mut view = judge(&self.cluster, &self.observed, &answers, self.now);
+        view.copy_waits = copies::obstacle(&self.cluster, &self.observed);
         for pod in &mut view.pods {
             let silent = pod
                 .trouble

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::{Done, ReconcileContext, backups, erasure, volumes};
+use super::{Done, ReconcileContext, backups, copies, erasure, volumes};
 use crate::keyring::{self, NOT_ISSUED};
 use crate::members::view::{Pod, View};
 use crate::model::Plan;
@@ -36,6 +36,7 @@ pub(super) fn conclude<'a>(
     backup_findings
         .told
         .extend(store_condition(&cluster.names, &ctx.view));
+    backup_findings.told.extend(copies::conditions(ctx));
     backup_findings.told.extend(done.proxy);
     backup_findings.told.extend(done.integrations.route);
     Findings {

@@ -10,6 +10,7 @@ use crate::keyring;
 use crate::model::cluster::Cluster;
 use crate::model::names::{BRIDGE, CLUSTER_ID};
 use crate::observe::Observed;
+use crate::plan::origin::HOME;
 
 impl Reconciler {
     /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets. Returns whether something was
@@ -73,6 +74,7 @@ pub(super) fn record(cluster: &Cluster, id: &str, started: bool, restored: bool)
             "clusterId": id,
             "started": started.to_string(),
             "domain": cluster.spec.domain,
+            HOME: cluster.names.resource(),
         },
     });
     if restored {

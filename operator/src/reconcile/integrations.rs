@@ -7,9 +7,9 @@ use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::build::{Integration, integrations};
 use crate::keyring;
-use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::names::MANAGER;
+use crate::model::{Record, Verdict};
 
 /// The third-party objects after this step.
 #[derive(Default)]
@@ -38,7 +38,7 @@ impl Reconciler {
         let mut gone = looked.clone();
         let (mut found_route, mut found_policy) = (None, None);
         for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
-            let Some(field) = one.field else {
+            let Some(field) = one.field.filter(|_| !cluster.withholds(one.kind)) else {
                 if !looked.contains(one.kind) {
                     self.remove(cluster, &one).await?;
                 }
@@ -46,6 +46,10 @@ impl Reconciler {
                 continue;
             };
             gone.remove(one.kind);
+            // Volumes without a record may be a copy. Members need their certificate to tell.
+            if ctx.view.record == Record::Lost && one.kind != "Certificate" {
+                continue;
+            }
             match self.put(cluster, &one).await {
                 Ok(found) if one.kind == "Certificate" => {
                     result.certificate = found.as_ref().and_then(said);
@@ -65,7 +69,8 @@ impl Reconciler {
         let asked = cluster
             .spec
             .web_socket()
-            .and_then(|it| it.http_route.as_ref());
+            .and_then(|it| it.http_route.as_ref())
+            .filter(|_| !cluster.withholds("HTTPRoute"));
         result.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
         Ok(result)
     }

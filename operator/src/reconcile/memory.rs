@@ -11,6 +11,7 @@ use super::chat::KnownChat;
 use super::conflicts::Writes;
 use super::domains::Trials;
 use super::rooms::KnownRooms;
+use crate::model::Failures;
 use crate::model::cluster::Cluster;
 
 /// The memory of all clusters.
@@ -46,6 +47,8 @@ pub(super) struct Remembered {
     pub(super) has_no_proxy: bool,
     /// Kinds of other programs of which the cluster has no object.
     pub(super) absent_integrations: BTreeSet<&'static str>,
+    /// The planned steps that have failed.
+    pub(super) failures: Failures,
     /// The last writes of its objects.
     pub(super) writes: Writes,
     /// When the status was last written.

@@ -13,6 +13,7 @@ use crate::crd::Retention;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
+use crate::plan::origin::HOME;
 use crate::plan::update;
 
 /// Key of the cluster's record: the image of the members.
@@ -64,6 +65,7 @@ impl Reconciler {
         }
         if let Some(record) = record {
             let mut data = release(ctx);
+            data.insert(HOME.to_owned(), cluster.names.resource().into());
             data.retain(|key, value| record.0["data"][key] != *value);
             if !data.is_empty() {
                 let what = ("ConfigMap", namespace, record.name());

@@ -30,7 +30,13 @@ impl Reconciler {
         plan: Plan,
     ) -> Result<(Plan, bool)> {
         let (cluster, step) = (&ctx.cluster.names.cluster, plan.step.name());
-        match self.perform(ctx, &plan.step).await {
+        let taken = self.perform(ctx, &plan.step).await;
+        self.memory.of(ctx.cluster, |memory| match taken {
+            Ok(_) => memory.failures.passed(&plan.step),
+            Err(_) => memory.failures.failed(&plan.step),
+        });
+
+        match taken {
             Ok(Taken::No) => Ok((plan, false)),
             Ok(Taken::NotNow(why)) => {
                 let step = Step::Wait(Waiting::Members);
@@ -58,7 +64,14 @@ impl Reconciler {
             // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
                 info!(cluster, step, %error, "the step did not complete and will be retried");
-                let why = format!("{} (last attempt: {error})", plan.why);
+                let mut why = format!("{} (last attempt: {error})", plan.why);
+                if matches!(plan.step, Step::Join { .. }) && ctx.view.failures.persist(&plan.step) {
+                    why = format!(
+                        "{why}; if the DNS domain of Kubernetes is not {}, correct clusterDomain \
+                         in the operator's chart, and then see the condition UpdateAvailable",
+                        ctx.cluster.names.zone
+                    );
+                }
                 Ok((Plan { why, ..plan }, true))
             }
             Err(error) => Err(error),

@@ -4,6 +4,7 @@
 
 #[cfg(target_os = "linux")]
 mod chat;
+mod copies;
 #[cfg(target_os = "linux")]
 mod creation;
 #[cfg(target_os = "linux")]

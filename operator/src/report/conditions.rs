@@ -34,6 +34,7 @@ const KEPT: [&str; 10] = [
 const ON_REQUEST: [&str; 8] = [
     "BackupsReady",
     "ErasurePending",
+    "Isolated",
     "JitsiConnected",
     "Restored",
     "RoomsReady",
@@ -181,6 +182,8 @@ const fn waiting_reason(waiting: Waiting) -> &'static str {
         Waiting::Restore => "Restoring",
         Waiting::RestoreFailed => "RestoreFailed",
         Waiting::Recovery => "MajorityLost",
+        Waiting::Separation => "SeparatingCopy",
+        Waiting::Copy => "RestoredCopy",
     }
 }
 
@@ -284,6 +287,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     match &found.plan.step {
         Step::Wait(
             waiting @ (Waiting::Confirmation
+            | Waiting::Copy
             | Waiting::ForeignVolume
             | Waiting::Quorum
             | Waiting::RestoreFailed

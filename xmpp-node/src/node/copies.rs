@@ -91,6 +91,7 @@ fn claim_volume(dir: &Path, own: PodAddress<'_>, origin: Origin<'_>) -> anyhow::
         }
     };
 
+    // The operator reads the owner from the beginning of these two messages.
     let name = owner.rsplit('/').next().unwrap_or_default();
     ensure!(
         name == own.cluster,

@@ -7,6 +7,7 @@ use super::{Pod, View, Volume};
 use crate::api::Object;
 use crate::members::Answers;
 use crate::members::pod_diagnosis;
+use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
     CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY,
@@ -19,13 +20,20 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
     let set = observed.stateful_set(cluster);
     let replicas = set.and_then(|set| set.0["spec"]["replicas"].as_i64());
     let revision = set.and_then(current_revision);
-    let record = observed.record(cluster).unwrap_or_default();
+    let mut record = observed.record(cluster).unwrap_or_default();
     let confirmed = cluster.annotations.get(START_EMPTY).map(String::as_str);
     let pods = observed.pods.iter();
     let mut pods: Vec<Pod> = pods
         .filter_map(|found| pod(cluster, observed, found, revision, answers, now))
         .collect();
     pods.sort_by_key(|pod| pod.ordinal);
+
+    // Restored claims without labels look like a new cluster until their members answer.
+    let is_other = |pod: &Pod| pod.cluster_id().is_some_and(|id| Some(id) != record.id());
+    if cluster.origin.is_some() && matches!(record, Record::New(_)) && pods.iter().any(is_other) {
+        record = Record::Lost;
+    }
+
     View {
         wanted: cluster.spec.replicas,
         replicas: replicas
@@ -42,8 +50,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         creation_trouble: pod_diagnosis::of_creation(
             observed.events_of("StatefulSet", cluster.names.cluster()),
         ),
-        restoring: None,
-        surviving: None,
+        ..View::default()
     }
 }
 

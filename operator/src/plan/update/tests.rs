@@ -275,3 +275,19 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     let at_level = |level| Running { level, ..running }.refuses(&new);
     assert_eq!((at_level(Some(0)), at_level(None)), (None, None));
 }
+
+/// An edit of such a field also applies an update that waits for approval.
+#[test]
+fn only_these_fields_count_as_edits_of_the_pods() {
+    let schema = json!(schemars::schema_for!(XmppClusterSpec));
+    let fields = schema["properties"].as_object().expect("fields").keys();
+    let mut fields: Vec<&str> = fields.map(String::as_str).collect();
+    fields.retain(|it| !NOT_OF_PODS.contains(it));
+    fields.sort_unstable();
+
+    assert_eq!(
+        fields.join(" "),
+        "clients config domain expectedUsers image imagePullPolicy jitsi limits podTemplate \
+         resources tls web"
+    );
+}

@@ -1,0 +1,110 @@
+//! Decides what a restored copy waits for before its members start. Pure.
+
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::{Value, json};
+
+use super::update;
+use crate::model::Waiting;
+use crate::model::cluster::Cluster;
+use crate::model::origin::{COPY_OPTION, Origin};
+use crate::model::release::Release;
+use crate::observe::{self, Observed};
+
+/// *Pure.* What holds the members of a copy back, with an explanation.
+#[must_use]
+pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, String)> {
+    let origin = cluster.origin.as_ref()?;
+    let (original, here) = (&origin.original, cluster.names.resource());
+    let is_copied = |pod: &Value| made_for(pod).is_some_and(|it| it != here);
+    let pods = observed.pods.iter();
+    let copied: Vec<&Pod> = pods.filter(|it| is_copied(&json!(it))).collect();
+
+    // Velero's file system restore writes into the volume of a pod that an init container holds.
+    if let Some(pod) = copied.iter().find(|it| is_initializing(it)) {
+        let why = format!(
+            "{} was restored from XmppCluster {original}, and its init containers may still be \
+             restoring its volume: if no restore is in progress, delete the pod",
+            pod.metadata.name.as_deref().unwrap_or_default()
+        );
+        return Some((Waiting::Pods, why));
+    }
+
+    let set = observed.stateful_set(cluster);
+    let template = set.map_or(&Value::Null, |it| &it.0["spec"]["template"]);
+    let image = update::image(template);
+    let prefix = format!("this copy of XmppCluster {original} is stopped and keeps its data");
+    if let Some(step) = needed_step(cluster, origin, image) {
+        return Some((Waiting::Copy, format!("{prefix}: {step}")));
+    }
+
+    if is_copied(template) || !copied.is_empty() {
+        let why = format!("replacing the pods that were restored from XmppCluster {original}");
+        return Some((Waiting::Separation, why));
+    }
+
+    // Not every tag names a release. The pods stay, because they are the only evidence.
+    let is_too_old = observed.pods.iter().any(|it| refuses_option(it, image));
+    is_too_old.then(|| (Waiting::Pods, format!("{prefix}: {}", update_advice(image))))
+}
+
+/// *Pure.* The `XmppCluster` for which a pod or a template was built, as `<namespace>/<name>`.
+#[must_use]
+pub fn made_for(pod: &Value) -> Option<&str> {
+    let mut variables = update::container(pod)["env"].as_array()?.iter();
+    let manager = variables.find(|it| it["name"] == "XMPP_MANAGED_BY")?;
+    manager["value"].as_str()?.strip_prefix("XmppCluster ")
+}
+
+/// What the owner has to do before the copy can start.
+fn needed_step(cluster: &Cluster, origin: &Origin, image: &str) -> Option<String> {
+    let name = origin.original.rsplit('/').next().unwrap_or_default();
+    if name != cluster.names.cluster {
+        return Some(format!(
+            "members cannot be renamed, so restore the volumes for an XmppCluster named {name}, in \
+             any namespace"
+        ));
+    }
+
+    let advice = origin.advice(&cluster.names);
+    if cluster.is_isolated() && cluster.spec.postgresql().is_some() {
+        return Some(format!(
+            "its members would write to the original's database (spec.chat.postgresql). For a \
+             drill, restore a backup into a new XmppCluster and database with spec.restoreFrom. \
+             {advice}"
+        ));
+    }
+    if cluster.is_isolated() && cluster.spec.upload().is_some_and(|it| it.s3.is_some()) {
+        return Some(format!(
+            "its members would delete files in the original's bucket. For a drill without those \
+             files, remove spec.chat.upload.s3. {advice}"
+        ));
+    }
+
+    let is_too_old = Release::of_image(image).is_some_and(|it| it < Release::COPIES);
+    is_too_old.then(|| update_advice(image))
+}
+
+fn update_advice(image: &str) -> String {
+    format!(
+        "members with the image {image} would contact the original: approve the update in the \
+         condition UpdateAvailable, or set spec.image to release {} or later",
+        Release::COPIES
+    )
+}
+
+fn is_initializing(pod: &Pod) -> bool {
+    let first = pod.spec.as_ref().and_then(|it| it.init_containers.as_ref());
+    let status = pod.status.iter();
+    let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
+
+    first.is_some_and(|it| !it.is_empty())
+        && pod.metadata.deletion_timestamp.is_none()
+        && !conditions.any(|it| it.type_ == "Initialized" && it.status == "True")
+}
+
+/// Whether the pod has this image, whose node does not know [`COPY_OPTION`].
+fn refuses_option(pod: &Pod, image: &str) -> bool {
+    let last = observe::container(pod).and_then(|it| it.last_state.as_ref());
+    let output = last.and_then(|it| it.terminated.as_ref()?.message.as_ref());
+    output.is_some_and(|it| it.contains(COPY_OPTION)) && update::image(&json!(pod)) == image
+}

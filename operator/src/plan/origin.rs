@@ -1,0 +1,99 @@
+//! Recognises a cluster that was restored under another namespace or name. Pure.
+//!
+//! The record names the `XmppCluster` that it belongs to. If only volumes were restored, the
+//! members notice, and name the original when they exit.
+
+use serde_json::Value;
+
+use super::copies::made_for;
+use crate::crd::XmppCluster;
+use crate::model::cluster::Cluster;
+use crate::model::names::{COPY_OF, TAKE_OVER};
+use crate::model::origin::Origin;
+use crate::observe::{self, Observed};
+
+/// Key of the cluster's record: its `XmppCluster`, as `<namespace>/<name>`.
+pub(crate) const HOME: &str = "home";
+/// Key of the cluster's record: [`Origin::original`].
+pub(crate) const ORIGINAL: &str = "copyOf";
+/// Key of the cluster's record: [`Origin::has_taken_over`].
+pub(crate) const TAKEN_OVER: &str = "takenOver";
+
+/// *Pure.* The cluster's origin, if it is a copy.
+pub(crate) fn origin(
+    resource: &XmppCluster,
+    cluster: &Cluster,
+    observed: &Observed,
+) -> Option<Origin> {
+    // An annotation names both clusters, so it has no effect on further copies.
+    let here = cluster.names.resource();
+    let annotated = |key: &str| {
+        let (original, copy) = cluster.annotations.get(key)?.split_once(':')?;
+        (copy == here && original != here).then_some(original)
+    };
+    let data = record(cluster, observed);
+    let moved = former_home(resource, cluster, observed);
+    let known = moved.as_deref().or_else(|| data[ORIGINAL].as_str());
+    let original = annotated(COPY_OF).or(known);
+    let original = original.or_else(|| owner_of_volumes(cluster, observed))?;
+
+    let was_confirmed = moved.is_none() && data[ORIGINAL] == original && data[TAKEN_OVER] == "true";
+    Some(Origin {
+        original: original.to_owned(),
+        has_taken_over: was_confirmed || annotated(TAKE_OVER) == Some(original),
+    })
+}
+
+/// The keys of the cluster's record.
+pub(crate) fn record<'a>(cluster: &Cluster, observed: &'a Observed) -> &'a Value {
+    let map = observed.object("ConfigMap", &cluster.names.record());
+    map.map_or(&Value::Null, |it| &it.0["data"])
+}
+
+/// The `XmppCluster` for which the objects were written, if that is another one.
+pub(crate) fn former_home(
+    resource: &XmppCluster,
+    cluster: &Cluster,
+    observed: &Observed,
+) -> Option<String> {
+    let mut conditions = resource.status.iter().flat_map(|it| &it.conditions);
+    let is_available = conditions.any(|it| it.type_ == "Available" && it.status == "True");
+
+    let home = match record(cluster, observed)[HOME].as_str() {
+        Some(home) => home.to_owned(),
+        // Under operator 0.4.0, a single member could move and keep its outdated template.
+        None if is_available && cluster.spec.replicas == 1 => return None,
+        None => unrecorded_home(cluster, observed)?,
+    };
+    (home != cluster.names.resource()).then_some(home)
+}
+
+/// The home according to the StatefulSet, or else to the members' configuration.
+fn unrecorded_home(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    let (names, set) = (&cluster.names, observed.stateful_set(cluster));
+    if let Some(home) = set.and_then(|it| made_for(&it.0["spec"]["template"])) {
+        return Some(home.to_owned());
+    }
+
+    let files = &observed.object("ConfigMap", &names.config())?.0["data"];
+    let text = files[format!("{}.toml", names.pod(0))].as_str()?;
+    let config: toml::Table = toml::from_str(text).ok()?;
+    let address = config.get("peer")?.get("advertise")?.as_str()?;
+    Some(format!("{}/{}", address.split('.').nth(2)?, names.cluster))
+}
+
+/// The `XmppCluster` that a member has found on its volume. One foreign volume must not isolate a
+/// cluster that has been started, so there the member asks for the annotation [`COPY_OF`].
+fn owner_of_volumes<'a>(cluster: &Cluster, observed: &'a Observed) -> Option<&'a str> {
+    if record(cluster, observed)["started"] == "true" {
+        return None;
+    }
+
+    let containers = observed.pods.iter().filter_map(observe::container);
+    let mut states = containers.flat_map(|it| it.state.iter().chain(&it.last_state));
+    states.find_map(|state| {
+        let output = state.terminated.as_ref()?.message.as_ref()?;
+        let (_, rest) = output.split_once("the volume belongs to XmppCluster ")?;
+        rest.split([':', ',']).next()
+    })
+}

@@ -1,0 +1,124 @@
+//! The step *separate*: makes a restored copy a cluster of its own.
+//!
+//! A copy gets its own internal CA, so that its certificates are worthless at the original.
+//! [`crate::plan::copies`] then replaces its pods.
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::{Map, Value, json};
+
+use super::{ReconcileContext, Reconciler, Result};
+use crate::crd::XmppCluster;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
+use crate::model::names::MOST_MEMBERS;
+use crate::observe::Observed;
+use crate::plan::origin::{HOME, ORIGINAL, TAKEN_OVER, former_home, record};
+
+impl Reconciler {
+    /// *Writes.* Records the cluster's home and origin, and discards an inherited internal CA.
+    /// Returns whether the reconciliation has to begin again.
+    pub(super) async fn separate(
+        &self,
+        resource: &XmppCluster,
+        cluster: &Cluster,
+        observed: &Observed,
+    ) -> Result<bool> {
+        let names = &cluster.names;
+        let Some(origin) = &cluster.origin else {
+            return Ok(false);
+        };
+        if cluster.spec.paused || observed.record(cluster).is_none() {
+            return Ok(false);
+        }
+
+        let data = json!({
+            HOME: names.resource(),
+            ORIGINAL: origin.original,
+            TAKEN_OVER: origin.has_taken_over.to_string(),
+        });
+        let found = record(cluster, observed);
+        let keys = [HOME, ORIGINAL, TAKEN_OVER];
+        if keys.iter().all(|key| found[key] == data[key]) {
+            return Ok(false);
+        }
+
+        // This comes first, because the new record no longer tells that the CA is inherited.
+        if former_home(resource, cluster, observed).is_some()
+            && let Some(ca) = observed.object("Secret", &names.internal_ca())
+        {
+            self.access
+                .delete("Secret", &names.namespace, ca.name(), ca.uid())
+                .await?;
+        }
+
+        // Restored Services may hold the original's ports and addresses.
+        let external = (0..MOST_MEMBERS).map(|it| names.outside(it));
+        let external: Vec<String> = external.chain([names.client_service()]).collect();
+        for name in &external {
+            if cluster.is_isolated()
+                && let Some(service) = observed.object("Service", name)
+            {
+                self.access
+                    .delete("Service", &names.namespace, name, service.uid())
+                    .await?;
+            }
+        }
+
+        match observed.object("ConfigMap", &names.record()) {
+            Some(map) => {
+                let what = ("ConfigMap", names.namespace.as_str(), map.name());
+                let patch = json!({ "data": data });
+                self.access.patch(what, map.uid(), patch).await?;
+            }
+            None => {
+                let mut map = json!(ConfigMap::default());
+                map["metadata"] = cluster.retained_meta(&names.record());
+                map["data"] = data;
+                self.access.create(&map).await?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// *Writes.* Removes the annotations for ExternalDNS from the Services of an isolated copy. The
+    /// step *apply* cannot, since they belong to the field manager of the restore.
+    pub(super) async fn withdraw_host_names(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        let objects = ctx.observed.objects.values();
+        for service in objects.filter(|it| it.0["kind"] == "Service") {
+            let found = service.0["metadata"]["annotations"].as_object();
+            let keys = found.into_iter().flat_map(Map::keys);
+            let keys = keys.filter(|key| ctx.cluster.withholds_annotation(key));
+            let removed: Map<_, _> = keys.map(|key| (key.clone(), Value::Null)).collect();
+
+            if !removed.is_empty() {
+                let what = ("Service", &*ctx.cluster.names.namespace, service.name());
+                let patch = json!({ "metadata": { "annotations": removed } });
+                self.access.patch(what, service.uid(), patch).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// *Pure.* The condition `Isolated` of a copy, and `BackupsReady` if that stops its backups.
+pub(super) fn conditions(ctx: &ReconcileContext<'_>) -> Vec<Verdict> {
+    let Some(origin) = &ctx.cluster.origin else {
+        return Vec::new();
+    };
+    let names = &ctx.cluster.names;
+
+    let mut conditions = vec![origin.verdict(names)];
+    if ctx.resource.spec.backup.is_some() && ctx.cluster.spec.backup.is_none() {
+        conditions.push(Verdict {
+            kind: "BackupsReady",
+            holds: Some(false),
+            reason: "Isolated".to_owned(),
+            message: format!(
+                "this copy makes no backups, because it could prune those of its original. For a \
+                 drill, remove spec.backup. {}",
+                origin.advice(names)
+            ),
+        });
+    }
+    conditions
+}
