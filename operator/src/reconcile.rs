@@ -15,7 +15,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `node_ports`, `templates`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `domains`, `users`, `rooms`, `chat`, `limits`, `federation`, `web`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `settings`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::report::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
@@ -54,20 +54,16 @@ mod apply;
 mod backups;
 mod bridges;
 mod build;
-mod chat;
 mod conclude;
 mod conflicts;
 mod copies;
 mod create;
 mod disruption;
-mod domains;
 mod done;
 mod erasure;
 mod error;
-mod federation;
 mod fingerprint;
 mod integrations;
-mod limits;
 mod memory;
 mod memory_limit;
 mod node_ports;
@@ -77,9 +73,8 @@ mod report;
 mod requests;
 mod requeue;
 mod retention;
-mod rooms;
 mod route;
-mod size;
+mod settings;
 mod step;
 mod templates;
 #[cfg(test)]
@@ -88,29 +83,20 @@ mod timeline;
 mod trust;
 mod turns;
 mod unused;
-mod users;
 mod volumes;
-mod web;
 
 use self::apply::Applied;
 use self::backups::Refusal;
 use self::bridges::BridgesResult;
-use self::chat::ChatResult;
 use self::conclude::conclude;
 use self::conflicts::stands_back;
-use self::domains::DomainsResult;
 pub use self::error::ReconcileError;
-use self::federation::FederationResult;
 pub use self::fingerprint::fingerprint;
 use self::integrations::IntegrationsResult;
-use self::limits::LimitsResult;
 use self::memory::Memory;
 use self::requeue::requeue;
-use self::rooms::RoomsResult;
 pub use self::turns::Turns;
-use self::users::UsersResult;
 use self::volumes::VolumeFault;
-use self::web::WebResult;
 
 /// The result of a step.
 type Result<T, E = ReconcileError> = std::result::Result<T, E>;
@@ -148,13 +134,7 @@ struct Done {
     /// A claim that the API server does not let grow.
     volumes: Option<VolumeFault>,
     bridges: BridgesResult,
-    domains: DomainsResult,
-    users: UsersResult,
-    rooms: RoomsResult,
-    chat: ChatResult,
-    limits: LimitsResult,
-    federation: FederationResult,
-    web: WebResult,
+    settings: settings::Results,
     integrations: IntegrationsResult,
     /// The condition of the proxy for Jitsi.
     proxy: Option<Verdict>,
@@ -329,25 +309,7 @@ impl Reconciler {
         done.note(self.correct_trust(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
         done.bridges = self.reconcile_bridges(ctx).await?;
-        let domains = done.note(self.reconcile_domains(ctx).await)?;
-        done.domains = domains.unwrap_or_default();
-        done.users = match self.reconcile_users(ctx).await {
-            Err(ReconcileError::Api(error)) if error.is_refusal() => UsersResult::refused(&error),
-            other => other?,
-        };
-        done.rooms = self.reconcile_rooms(ctx).await?;
-        done.chat = done
-            .note(self.reconcile_chat(ctx).await)?
-            .unwrap_or_default();
-        let limits = done.note(self.reconcile_limits(ctx).await)?;
-        done.limits = limits.unwrap_or_default();
-        let federation = done.note(self.reconcile_federation(ctx).await)?;
-        done.federation = federation.unwrap_or_default();
-        let web = done.note(self.reconcile_web(ctx).await)?;
-        done.web = web.unwrap_or_default();
-        if done.users.changed || done.domains.changed || done.web.changed {
-            done.note(self.mark_changes(ctx).await)?;
-        }
+        self.reconcile_settings(ctx, done).await?;
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;
             done.backups = refusal.flatten();

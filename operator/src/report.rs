@@ -34,11 +34,12 @@ pub(crate) const SERVED: [&str; 7] = [
 ];
 
 /// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and something around it fails.
-const TOLERATED: [&str; 4] = [
+const TOLERATED: [&str; 5] = [
     "DirectoryUnavailable",
     "KeysUnavailable",
     "MemoryLimitLow",
     "NodesWithoutProxy",
+    "RemovedUserListed",
 ];
 
 /// The reasons of `JitsiReady` that concern Jitsi's chart.
@@ -152,6 +153,8 @@ pub enum UsersState {
         secret: String,
         /// Number of users.
         count: usize,
+        /// The users who have left a Secret, and stay because the operator did not create them.
+        spared: Vec<String>,
     },
     /// The Secret or one of its users is faulty.
     Faulty {

@@ -6,6 +6,7 @@ pub mod chat;
 pub mod domains;
 pub mod erasure;
 pub(crate) mod federation;
+pub mod grants;
 pub mod limits;
 pub mod timeline;
 pub mod users;

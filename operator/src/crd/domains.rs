@@ -256,6 +256,9 @@ pub struct RoomDefaults {
     /// Notifies occupants that the room is publicly logged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
+    /// Stores messages in the room's history and archive. Default true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<bool>,
 }
 
 /// A Secret of users that the spec names.

@@ -32,10 +32,13 @@ pub struct Entry {
     /// The state has gone back in time since the user was removed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
+    /// Since when the user has stayed without being wanted, in RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unused_since: Option<String>,
 }
 
 /// The stages of a removal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Removal {
     /// The user may still be in service.
     Due,

@@ -231,7 +231,7 @@ fn build(
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
         releases: releases(ctx),
-        outgoing: super::chat::outgoing_ports(ctx),
+        outgoing: super::settings::outgoing_ports(ctx),
     };
     let set = stateful_set(ctx);
     let running = set.as_deref().map(|set| running(ctx, set));

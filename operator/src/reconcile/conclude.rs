@@ -27,12 +27,10 @@ pub(super) fn conclude<'a>(
     let cas = ctx.observed.cas(cluster);
     let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
     backup_findings.told.extend(erasure::condition(ctx, &done));
-    backup_findings.told.extend(done.limits.told);
-    backup_findings.told.extend(done.web.told);
-    backup_findings.told.extend(done.rooms.told);
-    backup_findings.told.extend(done.domains.told);
-    backup_findings.told.extend(done.chat.told);
-    backup_findings.told.extend(done.federation.told);
+    // `Ready` names the first fault, and limits that do not fit may be the cause of the others.
+    let mut settings = done.settings.conditions;
+    settings.sort_by_key(|it| it.kind != "LimitsReady");
+    backup_findings.told.extend(settings);
     backup_findings
         .told
         .extend(store_condition(&cluster.names, &ctx.view));
@@ -54,7 +52,7 @@ pub(super) fn conclude<'a>(
         bridge_faults: done.bridges.faults,
         users: match cluster.spec.manages_users() && cluster.spec.paused {
             true => UsersState::Paused,
-            false => done.users.state,
+            false => done.settings.users,
         },
         refused: refused(ctx),
         volumes: done
@@ -65,7 +63,7 @@ pub(super) fn conclude<'a>(
         update: done.update,
         rotating: done.bridges.rotating,
         backup_findings,
-        jitsi_predates_chart: done.domains.jitsi_predates_chart,
+        jitsi_predates_chart: done.settings.jitsi_predates_chart,
         outside: ctx.observed.outside(cluster),
         now,
     }

@@ -20,15 +20,6 @@ impl Done {
     }
 
     pub(super) const fn changed(&self) -> bool {
-        self.applied.changed
-            || self.step
-            || self.bridges.changed
-            || self.domains.changed
-            || self.users.changed
-            || self.rooms.changed
-            || self.chat.changed
-            || self.limits.changed
-            || self.federation.changed
-            || self.web.changed
+        self.applied.changed || self.step || self.bridges.changed || self.settings.changed
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use xmpp_node_api::admin::{ErasureTarget, PendingErasure, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::domains::level;
+use super::settings::level;
 use super::{Done, ReconcileContext, Result};
 use crate::model::Verdict;
 use crate::settings::erasure::{self, Policy};
@@ -41,16 +41,10 @@ pub(super) fn condition(ctx: &ReconcileContext<'_>, done: &Done) -> Option<Verdi
             message: old.message.clone(),
         });
     };
-    let held_back = [
-        done.chat.held_back.as_slice(),
-        done.rooms.held_back.as_slice(),
-        done.domains.held_back.as_slice(),
-        done.users.held_back.as_slice(),
-    ];
     Some(erasure::condition(
         &ctx.cluster.names,
         level(leader),
         leader.erasures.as_ref(),
-        &held_back.concat(),
+        &done.settings.held_back,
     ))
 }

@@ -46,6 +46,16 @@ impl ReconcileError {
         }
     }
 
+    /// The API server or a member has refused a request, and would refuse it again.
+    #[must_use]
+    pub fn is_refusal(&self) -> bool {
+        match self {
+            Self::Api(error) => error.is_refusal(),
+            Self::Member { .. } => !self.is_race(),
+            _ => false,
+        }
+    }
+
     /// The state of the cluster changed during the reconciliation. The next reconciliation will see the new state, so nobody needs to be told.
     #[must_use]
     pub fn is_race(&self) -> bool {

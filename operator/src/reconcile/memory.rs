@@ -7,10 +7,8 @@ use std::sync::{Mutex, PoisonError};
 
 use tokio::time::Instant;
 
-use super::chat::KnownChat;
 use super::conflicts::Writes;
-use super::domains::Trials;
-use super::rooms::KnownRooms;
+use super::settings::{Cache, Trials};
 use crate::model::Failures;
 use crate::model::cluster::Cluster;
 
@@ -25,24 +23,10 @@ pub(super) struct Memory {
 pub(super) struct Remembered {
     /// Hash of wanted and existing bridges when they were last found equal.
     pub(super) reconciled_bridges: Option<u64>,
-    /// Hash of wanted and existing users when they were last found equal.
-    pub(super) reconciled_users: Option<u64>,
-    /// Hash of wanted and existing limits when they were last found equal.
-    pub(super) reconciled_limits: Option<u64>,
-    /// Summary of wanted and existing web accounts when they were last found equal.
-    pub(super) reconciled_web: Option<String>,
-    /// Summary of wanted and existing federation settings when they were last found equal.
-    pub(super) reconciled_federation: Option<String>,
-    /// The cluster's configuration when it was last searched for domains and room services that the operator has removed.
-    pub(super) removals_checked: Option<String>,
+    /// The caches of the settings, by topic.
+    pub(super) settings: BTreeMap<&'static str, Cache>,
     /// The recent trials of directories.
     pub(super) trials: Trials,
-    /// The chat rooms when they were last found or made as the spec says.
-    pub(super) rooms: KnownRooms,
-    /// What the leader has fulfilled of `spec.chat`.
-    pub(super) chat: KnownChat,
-    /// Hashes of the requests for domains, room services and Jitsi that were fulfilled, each with the cluster's configuration.
-    pub(super) sent: BTreeSet<u64>,
     /// The cluster has no object of the proxy for Jitsi.
     pub(super) has_no_proxy: bool,
     /// Kinds of other programs of which the cluster has no object.
@@ -60,11 +44,8 @@ pub(super) struct Remembered {
 impl Remembered {
     /// Forgets what the cluster's state was found to have.
     pub(super) fn forget_state(&mut self) {
-        (self.reconciled_bridges, self.reconciled_users) = (None, None);
-        (self.reconciled_limits, self.removals_checked) = (None, None);
-        (self.rooms, self.chat) = (KnownRooms::default(), KnownChat::default());
-        (self.reconciled_web, self.reconciled_federation) = (None, None);
-        self.sent.clear();
+        self.reconciled_bridges = None;
+        self.settings.clear();
     }
 }
 

@@ -16,11 +16,15 @@ mod federation;
 #[cfg(target_os = "linux")]
 mod fields;
 #[cfg(target_os = "linux")]
+mod grants;
+#[cfg(target_os = "linux")]
 mod jitsi;
 #[cfg(target_os = "linux")]
 mod member;
 mod mishaps;
 mod node_ports;
+#[cfg(target_os = "linux")]
+mod reverts;
 mod server;
 #[cfg(target_os = "linux")]
 mod settings;
@@ -258,7 +262,7 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
     let (written, _) = world.reconcile().await;
     let gone = [
         "patch networkpolicies xmpp",
-        "delete secrets xmpp-backup-certificate",
+        "patch secrets xmpp-backup-certificate",
         "delete cronjobs xmpp-backup",
         status,
     ];

@@ -40,6 +40,7 @@ impl Reconciler {
                 self.write_users(ctx, &users).await?;
             }
             self.rewind_domains(ctx).await?;
+            self.rewind_grants(ctx).await?;
             self.rewind_web(ctx).await?;
             self.memory.of(ctx.cluster, Remembered::forget_state);
             let event = NewEvent {

@@ -68,6 +68,8 @@ fn fate(
             at_once(cluster.spec.token().is_none() && cluster.spec.relays().is_empty())
         }
         Some("Secret") => is_used(cluster, secrets, object).map_or(Fate::Keep, |is_used| {
+            // The spec may refer to a generated Secret, for example for a renamed bridge.
+            let is_used = is_used || secrets.given.contains_key(object.name());
             let since = meta["annotations"][UNUSED_SINCE].as_str();
             Grace::of(&cluster.spec).fate(is_used, since, now)
         }),
@@ -98,7 +100,8 @@ mod tests {
 
     #[test]
     fn only_what_belongs_to_the_resource_is_deleted() {
-        let (cluster, secrets) = (cluster("small"), Secrets::default());
+        let (cluster, mut secrets) = (cluster("small"), Secrets::default());
+        secrets.given.insert("xmpp-bridge-renamed".to_owned(), None);
         let wanted = [json!({ "kind": "Service", "metadata": { "name": "xmpp" } })];
         let uid = cluster.uid.as_str();
         for (kind, name, owner, expected) in [
@@ -106,6 +109,7 @@ mod tests {
             ("Service", "xmpp-0-outside", uid, Fate::Delete),
             ("Service", "debug", "a pod", Fate::Keep),
             ("Secret", "xmpp-bridge-gone", "", Fate::Mark),
+            ("Secret", "xmpp-bridge-renamed", "", Fate::Keep),
             ("Secret", "copy", "", Fate::Keep),
             ("Secret", "xmpp-user-record", "", Fate::Mark),
             ("Secret", "xmpp-backup-certificate", uid, Fate::Mark),
@@ -113,7 +117,8 @@ mod tests {
             ("Secret", "xmpp-internal-ca", "", Fate::Keep),
             ("ConfigMap", "mine", "", Fate::Keep),
         ] {
-            let labels = json!({ "app.kubernetes.io/instance": "xmpp", BRIDGE: "gone" });
+            let bridge = name.strip_prefix("xmpp-bridge-").unwrap_or("gone");
+            let labels = json!({ "app.kubernetes.io/instance": "xmpp", BRIDGE: bridge });
             let object = Object(json!({ "kind": kind, "metadata": {
                 "name": name, "labels": labels, "ownerReferences": [{ "uid": owner }],
             } }));

@@ -377,6 +377,7 @@ fn users_that_are_wrong_are_a_condition_and_an_event_and_those_on_their_way_are_
     let mut world = World::good();
     is(&world.status(None), "UsersReady", "True", "NotAsked");
     world.users = UsersState::Settled {
+        spared: Vec::new(),
         secret: "users".to_owned(),
         count: 2,
     };

@@ -13,12 +13,14 @@ mod tests;
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use xmpp_core::router::Level;
 use xmpp_files::text;
 use xmpp_node_api::admin::{
     Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
 };
 
 use self::directory::directory;
+pub(crate) use self::jitsi::request as jitsi_request;
 pub use self::jitsi::{adopted_variables, presence};
 pub use self::record::{Kind, Origin, Record, Thing};
 pub use self::rooms::endangered;
@@ -54,6 +56,26 @@ impl Wanted {
             with,
             ..Self::new(self.thing.clone(), Err(fault))
         };
+    }
+
+    /// Adapts its request to a cluster at this level.
+    pub fn fit_level(&mut self, level: u16) {
+        let Some(Request::PutRoomService(service)) = &mut self.request else {
+            return;
+        };
+
+        // Older members reject this setting, and newer ones keep its value if it is omitted.
+        let (archived, needed) = (&mut service.defaults.archived, Level::ROOM_ARCHIVE_SWITCH);
+        if Level(level) >= needed {
+            archived.get_or_insert(true);
+        } else if archived.take() == Some(false) {
+            let message = format!(
+                "{}.defaults.archived: requires cluster level {needed} (release 0.5.0), but the \
+                 cluster is at level {level}: see `xmpp cluster level`",
+                self.thing.field()
+            );
+            self.hold_back(("WaitsForLevel", message));
+        }
     }
 
     fn new(thing: Thing, request: Result<Request, Fault>) -> Self {
@@ -198,6 +220,7 @@ fn room_service(asked: &RoomServiceSpec) -> Request {
             change_subject: defaults.change_subject,
             allow_invites: defaults.allow_invites,
             logged: defaults.logged,
+            archived: defaults.archived,
             ..RoomSettings::default()
         },
         fixed: asked.fixed,

@@ -107,10 +107,17 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
     let each = each.map(|it| format!("{} at {}", it.target.described(), it.due));
     let count = usize::try_from(pending.count).unwrap_or(usize::MAX);
     let first = pending.next.first().map(|it| it.target.to_string());
+
+    // Nothing shows whether the users of a mistyped domain have stored anything, so they wait too.
+    let mut targets = pending.next.iter().map(|it| &it.target);
+    let typo = match targets.any(|it| matches!(it, ErasureTarget::Domain { .. })) {
+        true => ". A mistyped domain and its users need no action",
+        false => "",
+    };
     format!(
         "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the \
          first item now, run `kubectl exec -it -n {} {} -- xmpp erasure now {}`; `xmpp erasure \
-         list` shows all items",
+         list` shows all items{typo}",
         some_of(each, count),
         names.namespace,
         names.pod(0),

@@ -9,10 +9,13 @@
 //!
 //! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
 
+mod ownership;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_node_api::admin::{ErasureTarget, Request, Secret};
 
+pub use self::ownership::{age, domain_of, spared};
 use crate::model::users::{Entry, Record, Removal};
 use crate::settings::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
@@ -63,14 +66,13 @@ pub struct Changes {
 }
 
 /// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted user without a password is left as it
-/// is. So is one that is not `managed`, because the spec names no Secret for its domain, unless its removal has begun.
+/// is. So is one whose entry [`age`] has marked as unused.
 #[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Option<Secret>>,
     record: &Record,
     held: &Held,
     policy: Policy,
-    managed: impl Fn(&str) -> bool,
 ) -> Changes {
     let mut changes = Changes::default();
     let mut gone = Vec::new();
@@ -79,7 +81,8 @@ pub fn changes(
         let exists = held.users.contains(name);
         let in_service = exists && !held.pending.contains(name);
         let is_ours = match entry.removal {
-            None => entry.made && managed(name),
+            None if entry.unused_since.is_some() && in_service => continue,
+            None => entry.made && entry.unused_since.is_none(),
             // An administrator has cancelled the erasure, or given the name to somebody else.
             Some(Removal::Done) => !in_service,
             Some(Removal::Due | Removal::HeldBack) => true,

@@ -104,16 +104,6 @@ impl Wanted {
         wanted
     }
 
-    /// A text without passwords that changes whenever the Secrets call for other accounts.
-    pub(crate) fn summary(&self) -> String {
-        let accounts: Vec<_> = self
-            .accounts
-            .iter()
-            .map(|(name, (role, _, hash))| (name, role, hash))
-            .collect();
-        format!("{accounts:?} {:?}", self.kept)
-    }
-
     /// The changes of a cluster that has the accounts `held`. Removals come first.
     pub(crate) fn changes(&self, record: &Record, held: &[WebAccount]) -> Vec<Change> {
         let find = |name: &String| held.iter().find(|it| it.name == *name);

@@ -124,7 +124,7 @@ def test_the_rules_of_the_chart_are_followed_or_refused(cluster: Cluster, port: 
     enter(port, DOMAIN).close()
 
 
-def test_domains_come_and_go_without_new_pods_and_keep_their_users(cluster: Cluster, port: int) -> None:
+def test_domains_come_and_go_without_new_pods_and_their_users_return(cluster: Cluster, port: int) -> None:
     before = cluster.uids()
     give(cluster, "staff", ann=ANN)
     staff = {"name": "staff.test", "usersFrom": {"secretRef": {"name": "staff"}}}
@@ -135,10 +135,14 @@ def test_domains_come_and_go_without_new_pods_and_keep_their_users(cluster: Clus
     enter(port, "open.test").close()
 
     cluster.change(domains=None, roomServices=None)
-    becomes(cluster, "DomainsReady", "DomainHasUsers", "staff.test")
-    enter(port, "staff.test", "ann", ANN).close()
+    becomes(cluster, "ErasurePending", "ErasureScheduled", "the domain staff.test")
+    assert "ann@staff.test" in cluster.condition("ErasurePending")["message"]
     assert "open.test" not in {domain["name"] for domain in cluster.xmpp("status")["domains"]}
     assert "rooms.test" not in {service["domain"] for service in cluster.xmpp("room", "list")["services"]}
+
+    cluster.change(domains=[staff])
+    becomes(cluster, "UsersReady", "Accepted", "Secret staff: 1")
+    enter(port, "staff.test", "ann", ANN).close()
     assert cluster.uids() == before
 
 

@@ -38,7 +38,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
     // Now the StatefulSet's controller and the kubelet do their part.
     let _member = member::start(&world.server, member::IP).await;
     world.server.run_pod("xmpp", "xmpp-0", member::IP);
-    let passes: [(&[&str], Requeue); 5] = [
+    let passes: [(&[&str], Requeue); 6] = [
         (
             &[
                 "xmpp-0: initialize",
@@ -80,6 +80,11 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
                 "xmpp-0: list_users",
                 "patch xmppclusters/status xmpp",
             ],
+            Requeue::Slowly,
+        ),
+        // The record has changed, so the settings are compared once more.
+        (
+            &["xmpp-0: list_bridges", "xmpp-0: list_users"],
             Requeue::Slowly,
         ),
         (&[], Requeue::Slowly),

@@ -22,19 +22,26 @@ pub(super) async fn started_with(ip: &str, image: &'static str) -> (World, Membe
     (world, member)
 }
 
-/// Sets fields of the spec, and returns the changes that the member is asked for until the cluster rests, each once.
-pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
+pub(super) fn set_fields(world: &mut World, fields: &Value) {
     let mut spec = json!(world.resource.spec);
     for (key, value) in fields.as_object().expect("fields") {
         spec[key] = value.clone();
     }
     world.resource.spec = serde_json::from_value(spec).expect("a spec");
+}
+
+/// Sets fields of the spec, and returns the changes that the member is asked for until the cluster rests, each once.
+pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
+    set_fields(world, fields);
     let mut all = Vec::new();
     for _ in 0..5 {
         for line in world.reconcile().await.0 {
-            let request = line
-                .strip_prefix("xmpp-0: ")
-                .filter(|it| !it.starts_with("list_") && !it.starts_with("show_"));
+            let request = line.strip_prefix("xmpp-0: ").filter(|it| {
+                !matches!(
+                    it.split('_').next(),
+                    Some("list" | "show" | "find" | "measure")
+                )
+            });
             let new = request.map(str::to_owned).filter(|it| !all.contains(it));
             all.extend(new);
         }
@@ -51,7 +58,7 @@ pub(super) fn secret(world: &World, name: &str, keys: &[&str]) {
 }
 
 #[tokio::test]
-async fn only_what_the_operator_made_is_removed_and_never_with_its_users() {
+async fn only_what_the_operator_made_is_removed_and_never_with_other_users() {
     let (mut world, member) = started("127.88.0.2").await;
     member.state().level = 6;
     secret(&world, "people", &["ann"]);
@@ -82,9 +89,12 @@ async fn only_what_the_operator_made_is_removed_and_never_with_its_users() {
         "{message}"
     );
 
+    let by_hand = ("bob@b.test".to_owned(), json!("by hand"));
+    member.state().settings.passwords.extend([by_hand]);
     let removed = [
         "schedule_erasure room-service/rooms.test",
         "schedule_erasure domain/a.test",
+        "schedule_erasure user/ann@b.test",
         "schedule_erasure domain/b.test",
     ];
     assert_eq!(

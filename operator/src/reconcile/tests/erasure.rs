@@ -77,7 +77,9 @@ async fn an_edit_takes_out_of_service_and_its_revert_puts_back() {
             "{edit}"
         );
         let mut state = member.state();
-        assert_eq!(state.erased, [""; 0], "{edit}");
+        // The mistyped service never had a room.
+        let empty = edit.get("roomServices").map(|_| "room-service/roms.test");
+        assert_eq!(state.erased, empty.as_slice(), "{edit}");
         assert_eq!(
             state.settings.default_service.as_deref(),
             Some("conference.example.test")
@@ -137,7 +139,12 @@ async fn an_older_level_erases_nothing_and_the_grace_period_begins_when_it_rises
     assert_eq!(scheduled.join(" "), expected);
     requests(&mut world, &base()).await;
     let state = member.state();
-    assert!(state.erased.is_empty() && !state.settings.disabled.contains("juliet"));
+    assert_eq!(
+        state.erased,
+        ["room-service/roms.test"],
+        "it never had a room"
+    );
+    assert!(!state.settings.disabled.contains("juliet"));
 }
 
 #[tokio::test]

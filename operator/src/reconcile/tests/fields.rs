@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 use super::domains::started_with;
 use super::member::Member;
 use super::*;
+use crate::model::grace::UNUSED_SINCE;
 
 /// The maximum number of reconciliations that an edit needs.
 const PASSES: usize = 4;
@@ -40,6 +41,8 @@ struct Group {
     together: Map<String, Value>,
     /// The condition that explains why the rows have no effect, with its reason or a part of its message.
     says: Option<(String, String)>,
+    /// The level of the cluster, if the rows need more than 6.
+    level: Option<u16>,
     /// The API server refuses the rows.
     #[serde(default)]
     refused: bool,
@@ -148,9 +151,10 @@ fn put_secrets(world: &World, secrets: &BTreeMap<String, BTreeMap<String, String
 }
 
 /// What is in effect: the objects of Kubernetes but the operator's records, and what the member has in service.
-fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
+pub(super) fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
     let mut all = world.server.all();
     all.remove("xmppclusters xmpp");
+    all.retain(|_, it| it["metadata"]["annotations"][UNUSED_SINCE].is_null());
     for (name, object) in &mut all {
         object["metadata"]["resourceVersion"].take();
         object["status"].take();
@@ -160,6 +164,7 @@ fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
         }
         if ["configmaps xmpp-cluster", "secrets xmpp-user-record"].contains(&name.as_str()) {
             object["data"].take();
+            object["metadata"]["annotations"]["xmppcluster.dev/applied"].take();
         }
     }
     let state = member.state();
@@ -180,7 +185,7 @@ fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
 }
 
 /// The conditions that report a fault of the spec.
-fn faults(world: &World) -> BTreeSet<String> {
+pub(super) fn faults(world: &World) -> BTreeSet<String> {
     let status = world.server.get("xmppclusters", "xmpp")["status"].take();
     let conditions = status["conditions"].as_array().into_iter().flatten();
     let is_fault = |it: &&Value| {
@@ -249,7 +254,8 @@ async fn change_and_revert(
         let after = effects(world, member);
         let differs = |name: &&String| {
             // A certificate is issued anew.
-            let is_renewed = name.starts_with("secrets ") && after.get(*name) != between.get(*name);
+            let is_renewed =
+                *name == "secrets xmpp-certificate" && after.get(*name) != between.get(*name);
             after.get(*name) != before.get(*name) && !is_renewed
         };
         let left = before.keys().chain(after.keys()).find(differs);
@@ -269,7 +275,6 @@ async fn change_and_revert(
 async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_not() {
     let table = table();
     let (rest, member) = started_with("127.88.0.29", "xmpp-node:0.4.0").await;
-    member.state().level = 6;
     member.state().is_current = true;
     put_secrets(&rest, &table.secrets);
     rest.server
@@ -287,6 +292,7 @@ async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_no
             world.server.install_all_kinds();
             world.server.copy_from(&rest.server);
             *member.state() = state.clone();
+            member.state().level = group.level.unwrap_or(6);
             let mut base = json!(rest.resource.spec);
             let given = group.given.iter().map(|it| (place, it));
             for (path, value) in needs.iter().chain(given) {

@@ -293,6 +293,7 @@ groups:
     rows: {enabled: false, domain: other.example.test, creators: [ann@example.test], owners: [ann@example.test]}
   - at: {roomServices.0: {}}
     given: {domain: rooms.example.test}
+    level: 7
     rows:
       domain: other.example.test
       creators: [ann@example.test]
@@ -301,6 +302,7 @@ groups:
       fixed: [publicroom]
       unlocked: true
       defaults.allowInvites: true
+      defaults.archived: false
       defaults.changeSubject: true
       defaults.logged: true
       defaults.maxOccupants: 7

@@ -83,3 +83,37 @@ async fn directory_settings_that_fail_replace_no_working_ones() {
     assert_eq!(world.condition("DomainsReady").1, "DirectoryUnavailable");
     assert_ne!(world.condition("Ready").1, "DirectoryUnavailable");
 }
+
+#[tokio::test]
+async fn the_archive_switch_waits_for_its_level_and_returns_to_its_default() {
+    let (mut world, member) = started("127.88.2.66").await;
+    for (level, asked, reason, sent) in [
+        (6, Some(true), "Served", None),
+        (6, Some(false), "WaitsForLevel", None),
+        (7, Some(false), "Served", Some(false)),
+        (7, None, "Served", Some(true)),
+    ] {
+        member.state().level = level;
+        let service = json!({ "domain": "rooms.test", "defaults": { "archived": asked } });
+        requests(&mut world, &json!({ "roomServices": [service] })).await;
+
+        assert_eq!(world.condition("RoomServicesReady").1, reason);
+        let held = member.state().settings.services["rooms.test"].clone();
+        assert_eq!(held["defaults"]["archived"].as_bool(), sent);
+    }
+}
+
+#[tokio::test]
+async fn a_topic_that_keeps_failing_holds_back_no_other() {
+    let (mut world, member) = started("127.88.2.67").await;
+    member.state().refused = &["list_users"];
+    let asked = json!({ "limits": { "sessionQueueStanzas": 50_000 } });
+    assert_eq!(requests(&mut world, &asked).await, ["set_limits"]);
+    for kind in ["UsersReady", "Reconciled"] {
+        assert_eq!(world.condition(kind).1, "MemberRefused");
+    }
+
+    member.state().refused = &[];
+    world.reconcile().await;
+    assert_eq!(world.condition("UsersReady").0, "True");
+}

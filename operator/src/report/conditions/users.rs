@@ -1,6 +1,7 @@
 //! The condition `UsersReady`.
 
 use super::{Conditions, Findings, UsersState};
+use crate::settings::erasure::some_of;
 
 pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let (holds, reason, message) = match &found.users {
@@ -19,8 +20,19 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             "Changing",
             format!("{left} users are waiting to be updated"),
         ),
-        UsersState::Settled { secret, count } => {
-            let message = format!("users synchronized from Secret {secret}: {count}");
+        UsersState::Settled {
+            secret,
+            count,
+            spared,
+        } => {
+            let mut message = format!("users synchronized from Secret {secret}: {count}");
+            if !spared.is_empty() {
+                message += &format!(
+                    "; no longer in the Secret, but not removed, because the operator did not create \
+                     them: {}. To remove such a user, run `kubectl xmpp user remove NAME`",
+                    some_of(spared.iter().cloned(), spared.len())
+                );
+            }
             (Some(true), "Accepted", message)
         }
         UsersState::Faulty { reason, message } => (Some(false), *reason, message.clone()),

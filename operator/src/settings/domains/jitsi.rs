@@ -23,7 +23,7 @@ use crate::model::names::Names;
 const AT: &str = "spec.jitsi";
 
 /// The request, and a contradiction between spec and chart that does not hold it back.
-pub(super) fn request(
+pub(crate) fn request(
     asked: &JitsiSpec,
     secrets: &Secrets,
 ) -> Result<(Request, Option<Fault>), Fault> {

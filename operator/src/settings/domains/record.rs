@@ -13,7 +13,8 @@ use xmpp_node_api::admin::{ErasureTarget, Request};
 const REMOVALS: usize = 256;
 
 /// The record. It has no secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Rows", into = "Rows")]
 pub struct Record(pub BTreeMap<Thing, Origin>);
 
 /// Something that the spec can ask for.
@@ -52,14 +53,6 @@ pub enum Origin {
 }
 
 impl Record {
-    /// Reads a record. One that cannot be read is empty, so that nothing is removed.
-    #[must_use]
-    pub fn read(text: &str) -> Self {
-        let all: Vec<(Kind, String, Origin)> = serde_json::from_str(text).unwrap_or_default();
-        let entry = |(kind, name, origin)| (Thing { kind, name }, origin);
-        Self(all.into_iter().map(entry).collect())
-    }
-
     /// The things that the operator has removed.
     pub fn removed(&self) -> impl Iterator<Item = &Thing> {
         let all = self.0.iter();
@@ -79,20 +72,27 @@ impl Record {
             *origin = Origin::Restored;
         }
     }
+}
 
-    /// The record as text; `None` if it is empty.
-    #[must_use]
-    pub fn text(&self) -> Option<String> {
-        let all = self.0.iter();
-        let all: Vec<_> = all
-            .map(|(it, origin)| (it.kind, &it.name, origin))
-            .collect();
-        serde_json::to_string(&all).ok().filter(|_| !all.is_empty())
+/// The stored form of a record.
+type Rows = Vec<(Kind, String, Origin)>;
+
+impl From<Rows> for Record {
+    fn from(rows: Rows) -> Self {
+        let entry = |(kind, name, origin)| (Thing { kind, name }, origin);
+        Self(rows.into_iter().map(entry).collect())
+    }
+}
+
+impl From<Record> for Rows {
+    fn from(record: Record) -> Self {
+        let all = record.0.into_iter();
+        all.map(|(it, origin)| (it.kind, it.name, origin)).collect()
     }
 }
 
 impl Thing {
-    /// The thing of this kind and name.
+    /// Identifies a domain or a room service by its name, or Jitsi by an empty name.
     #[must_use]
     pub fn new(kind: Kind, name: &str) -> Self {
         let name = name.to_owned();

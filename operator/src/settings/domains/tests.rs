@@ -255,8 +255,9 @@ fn a_faulty_certificate_leaves_the_last_one_and_holds_back_no_other_setting() {
 #[test]
 fn a_record_is_read_as_it_was_written_and_a_damaged_one_removes_nothing() {
     let stored = r#"[["Jitsi","","Made"],["Domain","a.test","Found"]]"#;
-    assert_eq!(Record::read(stored).text().as_deref(), Some(stored));
-    assert_eq!(Record::read("[[").text(), None);
+    let read = serde_json::from_str::<Record>;
+    assert_eq!(json!(read(stored).expect("a record")).to_string(), stored);
+    assert!(read("[[").unwrap_or_default().0.is_empty());
 }
 
 #[test]

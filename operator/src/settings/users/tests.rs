@@ -46,13 +46,7 @@ impl World {
 
     /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the record for the second time.
     fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
-        let changes = changes(
-            &wanted(users),
-            &self.record,
-            &self.held,
-            self.policy,
-            |_| true,
-        );
+        let changes = changes(&wanted(users), &self.record, &self.held, self.policy);
         self.record.users.extend(changes.before);
         let mut asked = Vec::new();
         let mut after = self.record.clone();
@@ -210,9 +204,7 @@ fn a_pass_changes_no_more_than_its_share() {
         .iter()
         .map(|name| (name.as_str(), Some("x")))
         .collect();
-    let first = changes(&wanted(&users), &record(), &Held::default(), POLICY, |_| {
-        true
-    });
+    let first = changes(&wanted(&users), &record(), &Held::default(), POLICY);
     assert_eq!((first.now.len(), first.left), (AT_ONCE, 7));
     assert_eq!(first.before.len(), AT_ONCE);
     let mut world = World::new(&[]);

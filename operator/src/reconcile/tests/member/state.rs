@@ -1,6 +1,7 @@
 //! The replicated state of the member of these tests. Requests change it as they do that of a node, and it notes what they erase.
 
 mod federation;
+mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +35,8 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) is_current: bool,
     /// The number of users in its status.
     pub(in crate::reconcile) users: u64,
+    /// The requests that always fail.
+    pub(in crate::reconcile) refused: &'static [&'static str],
 }
 
 /// Everything that requests set, mostly as the fields of the last one.
@@ -68,15 +71,18 @@ impl State {
         if let Some(shown) = held.show_federation(request) {
             return Ok(shown);
         }
-        let users = |names: Vec<&String>| -> Vec<Value> {
-            let user = |name| json!({ "name": name, "jid": "", "resources": [], "keys": [], "devices": [], "waiting": 0 });
-            names.into_iter().map(user).collect()
-        };
+        if self.refused.contains(&request) {
+            return Err(AdminError::new(ErrorCode::Internal, "it is broken"));
+        }
+
         Ok(match request {
             "status" => json!(self.status()),
             "list_bridges" => json!(held.bridges.values().collect::<Vec<_>>()),
-            "list_users" => json!(users(held.passwords.keys().collect())),
-            "find_users" => json!({ "users": users(held.disabled.iter().collect()), "total": 0 }),
+            "list_users" => held.passwords.keys().map(|it| self.user(it)).collect(),
+            "find_users" => self.find_users(name),
+            "show_user" => self.show_user(name)?,
+            // Nobody has created a room at the mistyped domain.
+            "measure_erasure" => json!({ "rooms": u8::from(name != "room-service/roms.test") }),
             "list_domains" => json!(self.status().domains),
             "list_web_accounts" => {
                 let account = |it: &Value| json!({ "name": it["name"], "role": it["role"], "replicated": true });
@@ -100,7 +106,7 @@ impl State {
                 json!({})
             }
             "schedule_erasure" | "remove_domain" if self.has_users(name) => {
-                return Err(AdminError::new(ErrorCode::Conflict, "it has users"));
+                return Err(AdminError::new(ErrorCode::Conflict, "it is in use"));
             }
             _ => {
                 self.index += 1;
@@ -166,6 +172,12 @@ impl State {
                         .extend(value.as_u64().map(|it| (key.clone(), it)));
                 }
             }
+            "erase_now" => {
+                let target = name.parse().expect("a target");
+                if self.pending.contains_key(&target) {
+                    self.erase(&target);
+                }
+            }
             "cancel_erasure" => drop(self.pending.remove(&name.parse().expect("a target"))),
             "schedule_erasure" => {
                 assert!(self.level >= 6, "the level has no grace periods");
@@ -188,7 +200,10 @@ impl State {
         self.pending.remove(target);
         self.erased.push(target.to_string());
         match target {
-            ErasureTarget::User { name } => drop(self.settings.passwords.remove(name)),
+            ErasureTarget::User { name } => {
+                self.settings.passwords.remove(name);
+                self.unlist(&format!("{name}@example.test"));
+            }
             ErasureTarget::RoomService { domain } => drop(self.settings.services.remove(domain)),
             ErasureTarget::Domain { name } => drop(self.settings.domains.remove(name)),
             ErasureTarget::Archive { .. } | ErasureTarget::Files { .. } => {}
@@ -297,6 +312,7 @@ impl State {
         let (started, held) = (self.cluster_id.is_some(), &self.settings);
         let mut status = node("xmpp-0", 1, started, started, &[]);
         status.cluster_id.clone_from(&self.cluster_id);
+        status.removed_users_listed = self.removed_users_listed();
         status.committed = self.index;
         if self.is_current {
             "0.4.0".clone_into(&mut status.version);

@@ -38,7 +38,7 @@ impl Run<'_> {
         is_dropped: fn(&ErasureTarget) -> bool,
     ) -> Result<(), Fault> {
         if self.leader.erasures.is_some() {
-            let all = self.request("spec.chat", call::ListErasures {}).await?;
+            let all = self.query(call::ListErasures {}).await?;
             for target in all.into_iter().map(|it| it.target).filter(is_dropped) {
                 self.change("spec.chat", &erasure::cancel(target)).await?;
             }
@@ -62,7 +62,7 @@ impl Run<'_> {
         if let Some(upload) = &held.upload {
             return Ok(Some(upload.days));
         }
-        let storage = self.request("spec.chat", call::ShowStorage {}).await?;
+        let storage = self.query(call::ShowStorage {}).await?;
         Ok(storage.files.is_some().then_some(LONGEST))
     }
 }

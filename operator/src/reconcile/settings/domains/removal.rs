@@ -2,33 +2,36 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, call};
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Request, Search, call};
 
-use super::{Progress, refusal};
+use super::{Progress, Run, announce};
+use crate::keyring;
+use crate::model::users::Removal;
 use crate::reconcile::erasure::Pending;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::domains::{self, Fault, Kind, Origin, Thing, Wanted};
 use crate::settings::erasure::{self, Method};
+use crate::settings::users::domain_of;
 
 impl Progress {
     /// Notes of each thing that the spec names for the first time, or again, whether it is there already.
     pub(super) async fn note_new(
         &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        (wanted, pending): (&[Wanted], &Pending),
+        run: &Run<'_>,
+        wanted: &[Wanted],
+        pending: &Pending,
     ) -> Result<()> {
         let sent = wanted.iter().filter(|it| it.request.is_some());
         let things = sent.flat_map(Wanted::things);
         let new: Vec<&Thing> = things
             .filter(|it| matches!(self.record.0.get(it), None | Some(Origin::Removed)))
             .collect();
-        let held = in_service(ctx, leader, &new).await?;
+        let held = in_service(run, &new).await?;
         for thing in new {
             let is_pending = thing.target().is_some_and(|it| pending.contains(&it));
             let is_foreign = is_pending && !self.record.0.contains_key(thing);
             let origin = match held.contains(thing) || is_foreign {
+                true if self.ceded.contains_key(&thing.field()) => Origin::Made,
                 true => Origin::Found,
                 false => Origin::Making,
             };
@@ -38,13 +41,9 @@ impl Progress {
     }
 
     /// Forgets the removal of things that are in service nevertheless. They belong to the administrator who has put them back.
-    pub(super) async fn forget_returned(
-        &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-    ) -> Result<()> {
+    pub(super) async fn forget_returned(&mut self, run: &Run<'_>) -> Result<()> {
         let removed: Vec<&Thing> = self.record.removed().collect();
-        let held = in_service(ctx, leader, &removed).await?;
+        let held = in_service(run, &removed).await?;
         let is_back = |thing: &Thing, origin| origin == Origin::Removed && held.contains(thing);
         self.record
             .0
@@ -55,13 +54,15 @@ impl Progress {
     /// Cancels the erasure of everything that the spec names, even if its entry has a fault.
     pub(super) async fn put_back(
         &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        (wanted, pending): (&[Wanted], &Pending),
+        run: &mut Run<'_>,
+        wanted: &[Wanted],
+        pending: &Pending,
     ) -> Result<()> {
         for thing in wanted.iter().flat_map(Wanted::things) {
             if let Some(target) = thing.target().filter(|it| pending.contains(it)) {
-                ctx.ask(&leader.name, &erasure::cancel(target)).await?;
+                run.ctx
+                    .ask(&run.leader.name, &erasure::cancel(target))
+                    .await?;
                 if let Some(origin) = self
                     .record
                     .0
@@ -70,21 +71,16 @@ impl Progress {
                 {
                     *origin = Origin::Made;
                 }
-                self.changes.push((thing.clone(), true));
+                announce(run, thing, true);
             }
         }
         Ok(())
     }
 
     /// Removes what the operator has made and the spec no longer names, and forgets what is not the operator's.
-    pub(super) async fn remove(
-        &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        wanted: &[Wanted],
-    ) -> Result<()> {
-        let taken = domains::taken(&ctx.cluster.spec);
-        let of_jitsi = leader.jitsi.as_ref();
+    pub(super) async fn remove(&mut self, run: &mut Run<'_>, wanted: &[Wanted]) -> Result<()> {
+        let taken = domains::taken(&run.ctx.cluster.spec);
+        let of_jitsi = run.leader.jitsi.as_ref();
         let of_jitsi = of_jitsi.map(|it| Thing::new(Kind::Domain, &it.domain));
         for (thing, origin) in self.record.0.clone() {
             // Jitsi's former domain has its turn once Jitsi has left it.
@@ -93,8 +89,13 @@ impl Progress {
                 continue;
             }
             if origin == Origin::Found || taken.contains(&thing.name) {
+                if origin == Origin::Made {
+                    self.ceded
+                        .insert(thing.field(), format!("{:.0}", run.ctx.now));
+                }
                 self.record.0.remove(&thing);
-            } else if self.remove_one(ctx, leader, &thing, origin).await? {
+            } else if self.remove_one(run, &thing, origin).await? {
+                self.ceded.remove(&thing.field());
                 self.record.note_removal(thing);
             }
         }
@@ -104,44 +105,65 @@ impl Progress {
     /// Returns whether the thing is out of service.
     async fn remove_one(
         &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
+        run: &mut Run<'_>,
         thing: &Thing,
         origin: Origin,
     ) -> Result<bool> {
         let policy = match origin {
-            Origin::Restored => ctx.erasure_policy(leader).cautious(),
-            _ => ctx.erasure_policy(leader),
+            Origin::Restored => run.ctx.erasure_policy(run.leader).cautious(),
+            _ => run.ctx.erasure_policy(run.leader),
         };
         // The first domain only gets the settings of the members' files back.
-        let is_first = thing.kind == Kind::Domain && thing.name == ctx.cluster.spec.domain;
+        let is_first = thing.kind == Kind::Domain && thing.name == run.ctx.cluster.spec.domain;
         let target = thing.target().filter(|_| !is_first);
         let method = target.clone().map(|it| policy.method(it));
         let is_unsure = matches!(origin, Origin::Making | Origin::Restored);
-        if is_unsure && !in_service(ctx, leader, &[thing]).await?.contains(thing) {
+        if is_unsure && !in_service(run, &[thing]).await?.contains(thing) {
             return Ok(true);
         }
+
+        // The operator's own users go first, since a domain with users cannot be removed.
+        match removal_of_users(run.ctx, thing) {
+            Removal::Due => return Ok(false),
+            Removal::HeldBack => {
+                run.held_back.extend(target);
+                return Ok(false);
+            }
+            Removal::Done => {}
+        }
+
+        // The spec has all settings of a service, so without rooms there is nothing to keep.
+        let is_empty = match (&method, &target) {
+            (Some(Method::Schedule(_)), Some(target)) => run.is_empty_service(target).await?,
+            _ => false,
+        };
         let request = match method {
             Some(Method::Schedule(request)) => request,
             // A domain is only removed if it has no users, and so no data.
             Some(Method::HoldBack) if thing.kind == Kind::RoomService => {
-                self.held_back.extend(target);
+                run.held_back.extend(target);
                 return Ok(false);
             }
             _ => thing.removal(),
         };
-        if let Some(fault) = self.spare_rooms(ctx, leader, thing, &request).await? {
+        if let Some(fault) = self.spare_rooms(run, thing, &request).await? {
             self.faults.push((thing.kind, fault));
             return Ok(false);
         }
-        match refusal(ctx, leader, &request).await? {
-            None => self.changes.push((thing.clone(), false)),
+
+        match run.refusal(&request).await? {
+            None => announce(run, thing, false),
             Some(refused) if refused.code == ErrorCode::UnknownDomain => {}
             Some(refused) if refused.code == ErrorCode::Conflict && is_first => {}
             Some(refused) => {
-                self.faults.push((thing.kind, stays(ctx, thing, &refused)));
+                self.faults
+                    .push((thing.kind, stays(run, thing, &refused).await?));
                 return Ok(false);
             }
+        }
+
+        if let Some(target) = target.filter(|_| is_empty) {
+            run.erase_if_empty(target).await?;
         }
         Ok(true)
     }
@@ -149,8 +171,7 @@ impl Progress {
     /// Why a request must not be sent, if it would [erase persistent rooms](domains::endangered) without their grace period.
     pub(super) async fn spare_rooms(
         &mut self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
+        run: &Run<'_>,
         thing: &Thing,
         request: &Request,
     ) -> Result<Option<Fault>> {
@@ -158,15 +179,15 @@ impl Progress {
             request,
             Request::PutRoomService(_) | Request::SetJitsi(_) | Request::RemoveJitsi {}
         );
-        if !may_erase || ctx.erasure_policy(leader).grace_seconds == 0 {
+        if !may_erase || run.ctx.erasure_policy(run.leader).grace_seconds == 0 {
             return Ok(None);
         }
         if self.rooms.is_none() {
-            self.rooms = Some(ctx.request(&leader.name, call::ListRooms {}).await?);
+            self.rooms = Some(run.request(call::ListRooms {}).await?);
         }
         let rooms = self.rooms.iter();
         let lost: Vec<String> = rooms
-            .flat_map(|held| domains::endangered(request, held, leader.jitsi.as_ref()))
+            .flat_map(|held| domains::endangered(request, held, run.leader.jitsi.as_ref()))
             .collect();
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
@@ -182,20 +203,21 @@ impl Progress {
 }
 
 /// *Reads.* What is in service, of the kinds of these things.
-async fn in_service(
-    ctx: &ReconcileContext<'_>,
-    leader: &NodeStatus,
-    things: &[&Thing],
-) -> Result<BTreeSet<Thing>> {
+async fn in_service(run: &Run<'_>, things: &[&Thing]) -> Result<BTreeSet<Thing>> {
     let mut held = BTreeSet::new();
-    held.extend(leader.jitsi.as_ref().map(|_| Thing::new(Kind::Jitsi, "")));
+    held.extend(
+        run.leader
+            .jitsi
+            .as_ref()
+            .map(|_| Thing::new(Kind::Jitsi, "")),
+    );
     if things.iter().any(|it| it.kind == Kind::Domain) {
-        let all = ctx.request(&leader.name, call::ListDomains {}).await?;
+        let all = run.request(call::ListDomains {}).await?;
         let replicated = all.iter().filter(|it| it.replicated);
         held.extend(replicated.map(|it| Thing::new(Kind::Domain, &it.name)));
     }
     if things.iter().any(|it| it.kind == Kind::RoomService) {
-        let rooms = ctx.request(&leader.name, call::ListRooms {}).await?;
+        let rooms = run.request(call::ListRooms {}).await?;
         let services = rooms.services.iter();
         held.extend(services.map(|it| Thing::new(Kind::RoomService, &it.domain)));
     }
@@ -203,12 +225,12 @@ async fn in_service(
 }
 
 /// Why something stays that the spec no longer names.
-fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fault {
+async fn stays(run: &Run<'_>, thing: &Thing, refused: &AdminError) -> Result<Fault> {
     let what = format!("{thing} is no longer in the spec, but cannot be removed: {refused}");
-    if refused.code != ErrorCode::Conflict || !refused.message.contains(" user") {
-        return ("Refused", what);
+    if refused.code != ErrorCode::Conflict || !has_users(run, thing).await? {
+        return Ok(("Refused", what));
     }
-    let names = &ctx.cluster.names;
+    let names = &run.ctx.cluster.names;
     let message = format!(
         "{what}; add the domain to spec.domains, or erase the domain and all its users by \
          running `kubectl exec -it -n {} {} -- xmpp domain remove {} --users`",
@@ -216,5 +238,38 @@ fn stays(ctx: &ReconcileContext<'_>, thing: &Thing, refused: &AdminError) -> Fau
         names.pod(0),
         thing.name
     );
-    ("DomainHasUsers", message)
+    Ok(("DomainHasUsers", message))
+}
+
+/// *Reads.* Whether the thing is a domain with a user whose erasure is not pending.
+async fn has_users(run: &Run<'_>, thing: &Thing) -> Result<bool> {
+    if thing.kind != Kind::Domain {
+        return Ok(false);
+    }
+
+    let search = Search {
+        domain: Some(thing.name.clone()),
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    };
+    let page = run.request(call::FindUsers(search)).await?;
+    let pending = run.ctx.pending_erasures(run.leader).await?;
+    let mut users = page
+        .users
+        .into_iter()
+        .map(|it| ErasureTarget::User { name: it.name });
+    Ok(page.next.is_some() || users.any(|it| !pending.contains(&it)))
+}
+
+/// The earliest stage among the operator's users that leave together with a domain.
+fn removal_of_users(ctx: &ReconcileContext<'_>, thing: &Thing) -> Removal {
+    let record = keyring::user_record(ctx.cluster, &ctx.observed.secrets);
+    let users = record.iter().flat_map(|it| &it.users);
+    let users = users
+        .filter(|(name, it)| domain_of(name) == Some(&thing.name) && it.unused_since.is_none());
+    let stages = users.filter_map(|(_, it)| it.made.then_some(Removal::Due).or(it.removal));
+    stages
+        .min()
+        .filter(|_| thing.kind == Kind::Domain)
+        .unwrap_or(Removal::Done)
 }

@@ -1,7 +1,7 @@
-//! The step *reconcile*, for users: brings the cluster's users in line with the Secrets that the fields `usersFrom` name.
+//! The fields `usersFrom`: sends the changes of [`crate::settings::users`]. The record of users is
+//! written before and after the requests.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use xmpp_node_api::admin::{
     AdminError, DisabledReason, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
@@ -9,124 +9,134 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
-use super::memory::Remembered;
-use super::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::api::{ApiError, NewEvent};
+use super::{Results, Run, Setting, State, hash};
+use crate::api::NewEvent;
 use crate::keyring::{self, WantedUsers};
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
+use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::report::UsersState;
-use crate::settings::erasure::{DISABLING_LEVEL, Policy};
-use crate::settings::users::{Change, Held, changes};
+use crate::settings::erasure::{DISABLING_LEVEL, some_of};
+use crate::settings::users::{Change, Held, age, changes, domain_of, spared};
 
-/// The state of the cluster's users after this step.
-#[derive(Default)]
-pub(super) struct UsersResult {
-    pub(super) state: UsersState,
-    /// A user was created, changed or removed.
-    pub(super) changed: bool,
-    /// The erasures that wait for the level.
-    pub(super) held_back: Vec<ErasureTarget>,
+pub(super) struct Users {
+    /// Its faults grow by the users whom the leader refuses.
+    wanted: WantedUsers,
+    /// The record as it should be, or why it cannot be read.
+    record: Result<Record, String>,
+    /// The entries as they were read.
+    stored: BTreeMap<String, Entry>,
+    /// The number of users that are left for later reconciliations.
+    left: usize,
 }
 
-impl UsersResult {
-    /// The state if the API server does not let the operator write its record of users.
-    pub(super) fn refused(error: &ApiError) -> Self {
-        let (reason, message) = (error.reason(), error.to_string());
-        unchanged(UsersState::Faulty { reason, message })
+impl Users {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
+        if !keyring::needs_user_record(cluster, secrets) {
+            return None;
+        }
+
+        let mut wanted = keyring::wanted_users(cluster, secrets);
+        let mut record = keyring::user_record(cluster, secrets);
+        let mut stored = BTreeMap::new();
+        if let Ok(record) = &mut record {
+            stored.clone_from(&record.users);
+            keep_unusable(&mut wanted, record);
+            age(record, &wanted, &cluster.spec, ctx.now);
+        }
+        Some(Self {
+            wanted,
+            record,
+            stored,
+            left: 0,
+        })
     }
 }
 
-impl Reconciler {
-    /// *Writes.* Asks the leader to create, change or remove users until they are those of the Secret, with their passwords. The
-    /// operator's record of users is written before and after the requests.
-    pub(super) async fn reconcile_users(&self, ctx: &ReconcileContext<'_>) -> Result<UsersResult> {
-        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
-        let sources = cluster.spec.user_sources();
-        let mut wanted = keyring::wanted_users(cluster, secrets);
-        let unusable = wanted.unusable.first().cloned();
-        let unusable =
-            unusable.map(|(_, (reason, message))| UsersState::Faulty { reason, message });
-        if wanted.unusable.len() == sources.len() {
-            return Ok(unchanged(unusable.unwrap_or(UsersState::NotAsked)));
-        }
-        let record = match keyring::user_record(cluster, secrets) {
-            Ok(record) => record,
-            Err(message) => {
-                let reason = "RecordUnreadable";
-                return Ok(unchanged(UsersState::Faulty { reason, message }));
-            }
+impl Setting for Users {
+    const NAME: &str = "users";
+    const LEVEL: u16 = 0;
+
+    fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        // Time alone ends the grace period of an entry.
+        Some(hash(&self.record.as_ref().map(|it| &it.users)))
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let (ctx, leader, wanted) = (run.ctx, run.leader, &mut self.wanted);
+        let Ok(record) = &mut self.record else {
+            return Ok(());
         };
-        let Some(leader) = ctx.started_leader() else {
-            return Ok(unchanged(UsersState::NoQuorum));
-        };
-        let waiting = leave_alone(&mut wanted, &record, leader);
+
+        let waiting = wait_for_domains(wanted, leader);
         let policy = ctx.erasure_policy(leader);
-        let both = hash(&wanted, &record, (&leader.configuration_digest, policy));
-        let known = |memory: &mut Remembered| memory.reconciled_users == Some(both);
-        if unusable.is_none() && waiting == 0 && self.memory.of(cluster, known) {
-            return Ok(UsersResult {
-                held_back: record.held_back().collect(),
-                ..unchanged(all_there(cluster, &wanted))
-            });
-        }
         let has_left =
             |(name, entry): (&String, &Entry)| entry.made && !wanted.users.contains_key(name);
         let may_disable = policy.level == DISABLING_LEVEL
             && (record.users.iter()).any(|it| has_left(it) || it.1.removal == Some(Removal::Due));
         let has_directory = leader.domains.iter().any(|it| it.directory.is_some());
-        let Some(held) = held(ctx, leader, may_disable || has_directory).await? else {
-            return Ok(unchanged(UsersState::NoQuorum));
-        };
-        // The users of a domain whose Secret the spec no longer names are forgotten, and so never removed.
-        let is_managed = |name: &str| sources.iter().any(|it| it.domain == domain_of(name));
-        let changes = changes(&wanted.users, &record, &held, policy, is_managed);
+        let held = held(ctx, leader, may_disable || has_directory).await?;
+        let changes = changes(&wanted.users, record, &held, policy);
+
+        record.users.extend(changes.before);
+        for name in &changes.stale {
+            record.users.remove(name);
+        }
+        if record.users != self.stored {
+            run.reconciler.write_users(ctx, record).await?;
+        }
 
         let mut progress = Progress {
-            record: record.clone(),
+            record,
             changed: BTreeMap::new(),
-            faults: wanted.faults.clone(),
+            faults: &mut wanted.faults,
         };
-        progress.record.users.extend(changes.before);
-        if progress.record.users != record.users {
-            self.write_users(ctx, &progress.record).await?;
-        }
-        let noted = progress.record.users.clone();
-        for name in &changes.stale {
-            progress.record.users.remove(name);
-        }
         let result = progress.make(ctx, &leader.name, changes.now).await;
-        // Successful changes are recorded and reported even if a later one failed.
-        if progress.record.users != noted {
-            self.write_users(ctx, &progress.record).await?;
-        }
-        for (reason, users) in &progress.changed {
-            let event = event(reason, users);
-            self.access.publish(ctx.resource, event).await;
-        }
-        result?;
+        self.left = changes.left + waiting;
+        run.is_unfinished = self.left > 0 || !progress.faults.is_empty();
 
-        let changed = !progress.changed.is_empty();
-        if !changed && changes.left == 0 && progress.faults.is_empty() {
-            let learn = |memory: &mut Remembered| memory.reconciled_users = Some(both);
-            self.memory.of(cluster, learn);
+        // Successful changes are recorded and reported even if a later one failed.
+        for (reason, users) in &progress.changed {
+            run.events.push(event(reason, users));
+            run.changed = true;
         }
-        let left = changes.left + waiting;
-        let state = match unusable.or_else(|| faulty(cluster, &progress.faults)) {
-            Some(faulty) => faulty,
-            None if left > 0 => UsersState::Changing { left },
-            None => all_there(cluster, &wanted),
-        };
-        let held_back = progress.record.held_back().collect();
-        Ok(UsersResult {
-            state,
-            changed,
-            held_back,
-        })
+        if run.changed {
+            run.reconciler.write_users(ctx, record).await?;
+        }
+        result
     }
 
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        let (cluster, wanted) = (ctx.cluster, &self.wanted);
+        let sources = cluster.spec.user_sources();
+        let failed = |(reason, message)| UsersState::Faulty { reason, message };
+        let unusable = wanted.unusable.first().map(|(_, it)| failed(it.clone()));
+        results
+            .held_back
+            .extend(self.record.iter().flat_map(Record::held_back));
+
+        results.users = match (self.record, state) {
+            (_, State::Failed(fault)) => failed(fault),
+            _ if wanted.unusable.len() == sources.len() => unusable.unwrap_or_default(),
+            (Err(message), _) => failed(("RecordUnreadable", message)),
+            (_, State::NoLeader) => UsersState::NoQuorum,
+            (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &wanted.faults)) {
+                Some(faulty) => faulty,
+                None if self.left > 0 => UsersState::Changing { left: self.left },
+                None => UsersState::Settled {
+                    secret: Vec::from_iter(sources.iter().map(|it| it.secret)).join(", "),
+                    count: wanted.users.len(),
+                    spared: spared(&record, &cluster.spec),
+                },
+            },
+        };
+    }
+}
+
+impl Reconciler {
     /// Writes the operator's record of users.
-    pub(super) async fn write_users(
+    pub(in crate::reconcile) async fn write_users(
         &self,
         ctx: &ReconcileContext<'_>,
         record: &Record,
@@ -139,13 +149,8 @@ impl Reconciler {
     }
 }
 
-/// The domain of a user; `None` for the first one.
-fn domain_of(name: &str) -> Option<&str> {
-    name.split_once('@').map(|(_, domain)| domain)
-}
-
-/// Keeps users as they are whose Secret cannot be used, or whose domain the cluster does not have yet. Returns the number of the latter.
-fn leave_alone(wanted: &mut WantedUsers, record: &Record, leader: &NodeStatus) -> usize {
+/// Keeps the users as they are whose Secret cannot be used.
+fn keep_unusable(wanted: &mut WantedUsers, record: &Record) {
     for name in record.users.keys() {
         if wanted
             .unusable
@@ -155,31 +160,27 @@ fn leave_alone(wanted: &mut WantedUsers, record: &Record, leader: &NodeStatus) -
             wanted.users.entry(name.clone()).or_default();
         }
     }
+}
+
+/// Postpones the users whose domain the cluster does not have yet, and returns their number.
+fn wait_for_domains(wanted: &mut WantedUsers, leader: &NodeStatus) -> usize {
     let is_missing = |domain: &str| !leader.domains.iter().any(|it| it.name == domain);
     let users = wanted.users.iter_mut();
     let waiting = users.filter(|(name, _)| domain_of(name).is_some_and(is_missing));
     waiting.filter_map(|(_, password)| password.take()).count()
 }
 
-const fn unchanged(state: UsersState) -> UsersResult {
-    UsersResult {
-        state,
-        changed: false,
-        held_back: Vec::new(),
-    }
-}
-
 /// The progress of one reconciliation with the cluster's users.
-struct Progress {
+struct Progress<'a> {
     /// The operator's record of users, with each change that the leader has made.
-    record: Record,
+    record: &'a mut Record,
     /// Names of the changed users, by the reason of the event that reports them.
     changed: BTreeMap<&'static str, Vec<String>>,
     /// Users that could not be changed, each with the rule that its entry breaks.
-    faults: BTreeMap<String, String>,
+    faults: &'a mut BTreeMap<String, String>,
 }
 
-impl Progress {
+impl Progress<'_> {
     /// Asks the leader for each change, until a request fails for a reason that concerns the whole cluster.
     async fn make(
         &mut self,
@@ -221,11 +222,7 @@ async fn send(ctx: &ReconcileContext<'_>, leader: &str, requests: &[Request]) ->
 }
 
 /// *Reads.* The users of the cluster; the disabled ones only if they are `needed`.
-async fn held(
-    ctx: &ReconcileContext<'_>,
-    leader: &NodeStatus,
-    needed: bool,
-) -> Result<Option<Held>> {
+async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> Result<Held> {
     let users = ctx.request(&leader.name, call::ListUsers {}).await?;
     let pending = ctx.pending_erasures(leader).await?.into_iter();
     let pending = pending.filter_map(|target| match target {
@@ -254,26 +251,18 @@ async fn held(
         }
         next = page.next.map(Some);
     }
-    Ok(Some(held))
+    Ok(held)
 }
 
 /// An event that names some of the changed users. The first one is its subject, so that later events of the same reason stay apart.
 fn event(reason: &str, users: &[String]) -> NewEvent {
-    let some = &users[..users.len().min(NAMED)];
-    let more = match users.len() - some.len() {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
     NewEvent {
         warning: false,
         reason: reason.to_owned(),
-        subject: some.first().cloned().unwrap_or_default(),
-        note: format!("users: {}{more}", some.join(", ")),
+        subject: users.first().cloned().unwrap_or_default(),
+        note: format!("users: {}", some_of(users.iter().cloned(), users.len())),
     }
 }
-
-/// Most users that one event names.
-const NAMED: usize = 8;
 
 /// Names the first faulty user, if there is one, and counts the others.
 fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersState> {
@@ -292,26 +281,6 @@ fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersS
             source.field, source.secret,
         ),
     })
-}
-
-fn all_there(cluster: &Cluster, wanted: &WantedUsers) -> UsersState {
-    let sources = cluster.spec.user_sources();
-    let secrets: Vec<&str> = sources.iter().map(|it| it.secret).collect();
-    UsersState::Settled {
-        secret: secrets.join(", "),
-        count: wanted.users.len(),
-    }
-}
-
-/// A hash of the wanted users, the record, and the leader's configuration, by which a reconciliation notices that none has changed.
-fn hash(wanted: &WantedUsers, record: &Record, configuration: (&str, Policy)) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    for (name, password) in &wanted.users {
-        let keyed_hash = password.as_ref().map(|one| record.keyed_hash(name, one));
-        (name, keyed_hash).hash(&mut hasher);
-    }
-    (&wanted.faults, &record.users, configuration).hash(&mut hasher);
-    hasher.finish()
 }
 
 /// Whether an error concerns the user alone, and not the whole cluster: such a message begins with the name of the field.

@@ -1,0 +1,278 @@
+//! The step *settings*: brings the replicated state in line with the spec, by requests to the leader.
+//!
+//! Each topic implements [`Setting`], and one driver does what they have in common:
+//!
+//! 1. It waits for a leader, and for the level that the topic needs.
+//! 2. It skips a topic that was in line, until the spec, a Secret, the operator's record or the
+//!    cluster's configuration changes. So a new field of the spec needs no cache of its own.
+//! 3. It gives the topic a [`Run`] for requests, notes in the record, and events.
+//! 4. It publishes the events, also after a failure, and turns a refusal into a fault of the topic.
+//!    A topic that keeps failing therefore holds back neither other topics nor repairs of members.
+
+mod chat;
+mod domains;
+mod federation;
+mod grants;
+mod limits;
+mod rooms;
+mod run;
+mod size;
+mod users;
+mod web;
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+
+use serde_json::json;
+use xmpp_node_api::admin::ErasureTarget;
+use xmpp_node_api::status::NodeStatus;
+
+pub(super) use self::chat::outgoing_ports;
+pub(super) use self::domains::Trials;
+use self::run::Run;
+use super::{Done, ReconcileContext, Reconciler, Result};
+use crate::model::Verdict;
+use crate::report::UsersState;
+use crate::settings::domains::Fault;
+use crate::settings::grants::Grants;
+
+/// One topic of the spec, for one reconciliation.
+trait Setting: Send {
+    /// Its key in the operator's memory.
+    const NAME: &str;
+    /// The cluster level below which nothing is sent.
+    const LEVEL: u16;
+
+    /// A hash of what else [`Self::apply`] depends on; `None` if it must run each time.
+    fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        Some(0)
+    }
+
+    /// *Writes.* Compares the cluster with the spec, and sends the changes.
+    fn apply(&mut self, run: &mut Run<'_>) -> impl Future<Output = Result<()>> + Send;
+
+    /// *Pure.* Adds the topic's conditions to the results.
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results);
+}
+
+/// How far the driver has got with a topic.
+enum State<'a> {
+    NoLeader,
+    /// The level of this leader's cluster is too low.
+    TooEarly(&'a NodeStatus),
+    /// The first fault.
+    Failed(Fault),
+    Changed,
+    Unchanged,
+}
+
+/// What a topic remembers between reconciliations, to save requests.
+#[derive(Debug, Default)]
+pub(super) struct Cache {
+    /// The hash of all inputs when the cluster was last found in line with them.
+    settled: Option<u64>,
+    /// See [`Run::remember`].
+    slots: BTreeMap<String, u64>,
+}
+
+/// The results of all topics.
+#[derive(Default)]
+pub(super) struct Results {
+    pub(super) conditions: Vec<Verdict>,
+    /// The replicated state was changed.
+    pub(super) changed: bool,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
+    pub(super) users: UsersState,
+    /// See [`Findings::jitsi_predates_chart`](crate::report::Findings::jitsi_predates_chart).
+    pub(super) jitsi_predates_chart: bool,
+    grants: Grants,
+}
+
+struct Driver<'a> {
+    reconciler: &'a Reconciler,
+    ctx: &'a ReconcileContext<'a>,
+    done: &'a mut Done,
+    /// The hash of the inputs that all topics share.
+    inputs: u64,
+    /// The notes that this reconciliation has written.
+    notes: BTreeMap<&'static str, Option<String>>,
+}
+
+impl Reconciler {
+    /// *Writes.* Runs all topics. Each comes after those that create what it refers to.
+    pub(super) async fn reconcile_settings(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        done: &mut Done,
+    ) -> Result<()> {
+        let mut driver = Driver {
+            reconciler: self,
+            ctx,
+            done,
+            inputs: shared_inputs(ctx),
+            notes: BTreeMap::new(),
+        };
+
+        driver.drive(grants::Review::read(ctx, None)).await?;
+        let grants = driver.done.settings.grants.clone();
+        let domains = domains::Domains::read(self, ctx, &grants).await;
+        let domains = driver.done.note(domains)?;
+        let mut needs_mark = driver.drive(domains).await?;
+        needs_mark |= driver.drive(users::Users::read(ctx)).await?;
+        driver
+            .drive(rooms::DefaultRooms::read(ctx, &grants))
+            .await?;
+        // The second review records the users that have just been listed.
+        driver
+            .drive(grants::Review::read(ctx, Some(grants)))
+            .await?;
+
+        driver.drive(chat::ChatServices::read(ctx)).await?;
+        driver.drive(limits::Limits::read(ctx)).await?;
+        driver.drive(federation::Federating::read(ctx)).await?;
+        needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
+
+        // These topics have records that must follow a state that goes back in time.
+        if needs_mark {
+            done.note(self.mark_changes(ctx).await)?;
+        }
+        Ok(())
+    }
+}
+
+impl<'a> Driver<'a> {
+    /// Runs a topic, unless it has nothing to do. Returns whether it has changed the cluster.
+    async fn drive<S: Setting>(&mut self, setting: Option<S>) -> Result<bool> {
+        let Some(mut setting) = setting else {
+            self.take_cache(S::NAME);
+            return Ok(false);
+        };
+
+        let (state, changed) = match self.ctx.started_leader() {
+            None => (State::NoLeader, false),
+            Some(leader) if level(leader) < S::LEVEL => (State::TooEarly(leader), false),
+            Some(leader) => Box::pin(self.apply(&mut setting, leader)).await?,
+        };
+
+        self.done.settings.changed |= changed;
+        setting.report(self.ctx, state, &mut self.done.settings);
+        Ok(changed)
+    }
+
+    async fn apply<S: Setting>(
+        &mut self,
+        setting: &mut S,
+        leader: &'a NodeStatus,
+    ) -> Result<(State<'a>, bool)> {
+        let (reconciler, ctx) = (self.reconciler, self.ctx);
+        let inputs = setting
+            .inputs(ctx, leader)
+            .map(|it| hash(&(it, self.inputs)));
+        let cache = self.take_cache(S::NAME);
+        let mut run = Run::new(reconciler, ctx, leader, &mut self.notes, cache.slots);
+
+        let result = match inputs.is_some() && inputs == cache.settled {
+            true => Ok(()),
+            false => setting.apply(&mut run).await,
+        };
+        let settled = inputs.filter(|_| result.is_ok() && run.is_settled());
+        let cache = Cache {
+            settled,
+            slots: run.slots,
+        };
+        reconciler
+            .memory
+            .of(ctx.cluster, |it| it.settings.insert(S::NAME, cache));
+        for event in run.events {
+            reconciler.access.publish(ctx.resource, event).await;
+        }
+
+        match result {
+            Ok(()) => {}
+            Err(error) if error.is_refusal() => {
+                let refused = (error.reason().to_owned(), error.to_string());
+                self.done.refused.get_or_insert(refused);
+                run.faults.insert(0, (error.reason(), error.to_string()));
+            }
+            // The leader may be gone, and then the plan is no longer safe.
+            Err(error) => return Err(error),
+        }
+
+        self.done.settings.held_back.extend(run.held_back);
+        let state = match run.faults.into_iter().next() {
+            Some(fault) => State::Failed(fault),
+            None if run.changed => State::Changed,
+            None => State::Unchanged,
+        };
+        Ok((state, run.changed))
+    }
+
+    fn take_cache(&self, name: &str) -> Cache {
+        let memory = &self.reconciler.memory;
+        memory
+            .of(self.ctx.cluster, |it| it.settings.remove(name))
+            .unwrap_or_default()
+    }
+}
+
+impl Results {
+    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Fault) {
+        let reason = reason.to_owned();
+        self.conditions.push(Verdict {
+            kind,
+            holds,
+            reason,
+            message,
+        });
+    }
+}
+
+fn shared_inputs(ctx: &ReconcileContext<'_>) -> u64 {
+    let secrets = &ctx.observed.secrets;
+    let record = ctx
+        .observed
+        .object("ConfigMap", &ctx.cluster.names.record());
+    let leader = ctx.started_leader();
+    hash(&(
+        json!(ctx.cluster.spec),
+        (&secrets.own, &secrets.given, &secrets.maps),
+        record.map(|it| &it.0["data"]),
+        leader.map(|it| (&it.cluster_id, &it.configuration_digest, level(it))),
+    ))
+}
+
+fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+pub(super) fn level(leader: &NodeStatus) -> u16 {
+    leader.level.as_ref().map_or(0, |level| level.current)
+}
+
+fn no_leader() -> Fault {
+    ("NoQuorum", "the cluster has no leader".to_owned())
+}
+
+/// The fault of a field that needs level 5.
+fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
+    let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
+    let why = blocked.filter(|it| !it.is_empty());
+    let message = format!(
+        "{field}: requires cluster level 5 (release 0.3.0), but the cluster is at level {}: {}",
+        level(leader),
+        why.as_deref().unwrap_or("see `xmpp cluster level`")
+    );
+    ("WaitsForLevel", message)
+}
+
+/// The fault of a field that needs level 6.
+fn needs_upgrade(field: &str) -> Fault {
+    let fix = "upgrade all members to release 0.4.0 or later";
+    (
+        "WaitsForLevel",
+        format!("{field} requires cluster level 6: {fix}"),
+    )
+}

@@ -1,0 +1,145 @@
+//! `spec.federation`: sends the settings of [`crate::settings::federation`], the blocked domains and
+//! the abuse address. Without the field, federation is disabled, also if a restored backup had it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::{FederationChange, MAX_BLOCKED_PER_REQUEST, Request, call};
+
+use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
+use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
+
+/// Key of the cluster's record: the [`Record`].
+const NOTE: &str = "federation";
+
+/// What the operator has set among the settings that administrators can also change. It removes nothing else.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+struct Record {
+    blocked: BTreeSet<String>,
+    abuse_address: bool,
+}
+
+pub(super) struct Federating(Record);
+
+impl Federating {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+        let record: Option<Record> = ctx.noted(NOTE);
+        let is_on = ctx
+            .started_leader()
+            .is_some_and(|it| it.federation.is_some());
+        let is_managed = ctx.cluster.spec.federation.is_some() || record.is_some() || is_on;
+        is_managed.then(|| Self(record.unwrap_or_default()))
+    }
+}
+
+impl Setting for Federating {
+    const NAME: &str = "federation";
+    const LEVEL: u16 = 6;
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let (cluster, record) = (run.ctx.cluster, &mut self.0);
+        let asked = cluster.spec.federation.as_ref();
+        let blocked: BTreeSet<String> = asked
+            .iter()
+            .flat_map(|it| &it.blocked)
+            .map(|it| remote(it))
+            .collect();
+        let abuse_address = asked.and_then(|it| it.abuse_address.clone());
+
+        // The record is written first, so that an interruption loses nothing.
+        let held = run.request(call::ListBlockedDomains {}).await?;
+        let new = &blocked - &BTreeSet::from_iter(held.domains);
+        record.blocked.extend(new.iter().cloned());
+        record.abuse_address |= abuse_address.is_some();
+        run.note(NOTE, Some(&*record)).await?;
+
+        // Domains are blocked before the other changes, and unblocked after them.
+        send_domains(run, new, |domains| Request::BlockDomains { domains }).await?;
+        send_settings(run).await?;
+        if record.abuse_address {
+            send_abuse_address(run, abuse_address.clone()).await?;
+        }
+        let former = &record.blocked - &blocked;
+        let is_unblocked =
+            send_domains(run, former, |domains| Request::UnblockDomains { domains }).await?;
+        if run.changed {
+            run.event("FederationChanged", summary(cluster));
+        }
+
+        // Without the field, no condition shows a refusal, and the record causes another attempt.
+        if is_unblocked && (asked.is_some() || run.faults.is_empty()) {
+            let left = asked.map(|_| Record {
+                blocked: &record.blocked & &blocked,
+                abuse_address: abuse_address.is_some(),
+            });
+            run.note(NOTE, left.as_ref()).await?;
+        }
+        Ok(())
+    }
+
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        if ctx.cluster.spec.federation.is_none() {
+            return;
+        }
+
+        let (holds, text) = match (state, member_fault(ctx.cluster, &ctx.view.statuses())) {
+            (State::NoLeader, _) => (None, no_leader()),
+            (State::TooEarly(_), _) => (Some(false), needs_upgrade("spec.federation")),
+            (State::Failed(fault), _) | (_, Some(fault)) => (Some(false), fault),
+            (State::Changed, None) => {
+                let message = "the operator is updating the federation settings".to_owned();
+                (None, ("Changing", message))
+            }
+            (State::Unchanged, None) => (Some(true), ("Applied", summary(ctx.cluster))),
+        };
+        results.set("FederationReady", holds, text);
+    }
+}
+
+/// Returns whether the leader has accepted all of them.
+async fn send_domains(
+    run: &mut Run<'_>,
+    domains: BTreeSet<String>,
+    request: fn(Vec<String>) -> Request,
+) -> Result<bool> {
+    let (domains, mut is_done) = (Vec::from_iter(domains), true);
+    for some in domains.chunks(MAX_BLOCKED_PER_REQUEST) {
+        is_done &= run
+            .send("spec.federation.blocked", &request(some.to_vec()))
+            .await?;
+    }
+    Ok(is_done)
+}
+
+async fn send_settings(run: &mut Run<'_>) -> Result<()> {
+    let held = run.request(call::ShowFederation {}).await?.settings;
+    let (wanted, faults) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held);
+    run.faults.extend(faults);
+    let change = held.change_to(&wanted);
+    if change == FederationChange::default() {
+        return Ok(());
+    }
+
+    let request = |change| Request::ChangeFederation(Box::new(change));
+    if run.refusal(&request(change.clone())).await?.is_none() {
+        run.changed = true;
+        return Ok(());
+    }
+    for part in parts(change) {
+        run.send("spec.federation", &request(part)).await?;
+    }
+    Ok(())
+}
+
+async fn send_abuse_address(run: &mut Run<'_>, address: Option<String>) -> Result<()> {
+    let mut held = run.request(call::ShowContacts {}).await?;
+    let wanted = Vec::from_iter(address);
+    if held.remove("abuse").unwrap_or_default() != wanted {
+        let addresses = [("abuse".to_owned(), wanted)].into();
+        let request = Request::SetContacts { addresses };
+        run.send("spec.federation.abuseAddress", &request).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,131 @@
+//! Finds the removed users whom the spec still lists for a room service: see
+//! [`crate::settings::grants`]. The topics that send these lists report them.
+
+use xmpp_node_api::admin::{ErrorCode, call};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::ClientError;
+
+use super::{Results, Run, Setting, State, hash};
+use crate::keyring;
+use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::settings::grants::{self, Grant, Grants, Listed};
+
+/// Key of the cluster's record: the [`Grants`].
+const NOTE: &str = "listedUsers";
+
+pub(super) struct Review {
+    listed: Listed,
+    grants: Grants,
+}
+
+impl Review {
+    /// `known` is the result of an earlier review in this reconciliation.
+    pub(super) fn read(ctx: &ReconcileContext<'_>, known: Option<Grants>) -> Option<Self> {
+        let listed = grants::listed(&ctx.cluster.spec, &ctx.observed.secrets);
+        let mut grants = known.or_else(|| ctx.noted(NOTE)).unwrap_or_default();
+        let is_needed = !grants.0.is_empty() || listed.values().any(|it| !it.is_empty());
+        grants.follow(&listed);
+        is_needed.then_some(Self { listed, grants })
+    }
+}
+
+impl Setting for Review {
+    const NAME: &str = "grants";
+    const LEVEL: u16 = 6;
+
+    fn inputs(&self, _: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
+        Some(hash(&(&self.listed, &leader.removed_users_listed)))
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let (ctx, leader) = (run.ctx, run.leader);
+        let held = run.request(call::ListRooms {}).await?.services;
+
+        for (service, users) in &self.listed {
+            let held = held.iter().find(|it| it.domain == *service);
+            for user in users {
+                let is_listed = held.map(|it| {
+                    [&it.owners, &it.creators, &it.senders]
+                        .iter()
+                        .any(|it| it.contains(user))
+                });
+                let is_removed = match self.grants.get(service, user) {
+                    Some(Grant::Withdrawn) => continue,
+                    _ if leader.removed_users_listed.contains(user) => true,
+                    Some(Grant::InForce) if is_listed != Some(true) => {
+                        was_removed(run, user).await?
+                    }
+                    _ => false,
+                };
+
+                if is_removed && !is_declared(ctx, user) {
+                    self.grants.set(service, user, Grant::Withdrawn);
+                } else if is_listed != Some(true) {
+                    run.is_unfinished = true;
+                } else if is_local(ctx, leader, user) {
+                    self.grants.set(service, user, Grant::InForce);
+                }
+            }
+        }
+
+        run.note(NOTE, (!self.grants.0.is_empty()).then_some(&self.grants))
+            .await
+    }
+
+    fn report(self, _: &ReconcileContext<'_>, _: State<'_>, results: &mut Results) {
+        results.grants = self.grants;
+    }
+}
+
+impl Reconciler {
+    /// *Writes.* Notes that a list may lack a user only because the state is older.
+    pub(in crate::reconcile) async fn rewind_grants(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<()> {
+        let Some(mut grants) = ctx.noted::<Grants>(NOTE) else {
+            return Ok(());
+        };
+        grants.follow(&Listed::new());
+        self.write_note(ctx, NOTE, Some(&grants)).await
+    }
+}
+
+/// Whether a removal has taken the user off a list, and not a change by hand.
+async fn was_removed(run: &Run<'_>, user: &str) -> Result<bool> {
+    let name = user.to_owned();
+    match run.request(call::ShowUser { name }).await {
+        Ok(user) => Ok(user.name_reused),
+        Err(ReconcileError::Member {
+            error: ClientError::Refused(error),
+            ..
+        }) if matches!(
+            error.code,
+            ErrorCode::UnknownUser | ErrorCode::UnknownDomain
+        ) =>
+        {
+            Ok(true)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Whether the user has never left the Secret, so that the operator creates the same user again.
+fn is_declared(ctx: &ReconcileContext<'_>, user: &str) -> bool {
+    let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
+    let name = user
+        .strip_suffix(&format!("@{}", cluster.spec.domain))
+        .unwrap_or(user);
+    let record = keyring::user_record(cluster, secrets);
+    let entry = record.as_ref().ok().and_then(|it| it.users.get(name));
+    entry.is_some_and(|it| it.removal.is_none() && it.unused_since.is_none())
+        && keyring::wanted_users(cluster, secrets)
+            .users
+            .contains_key(name)
+}
+
+fn is_local(ctx: &ReconcileContext<'_>, leader: &NodeStatus, user: &str) -> bool {
+    user.split_once('@').is_some_and(|(_, domain)| {
+        domain == ctx.cluster.spec.domain || leader.domains.iter().any(|it| it.name == domain)
+    })
+}

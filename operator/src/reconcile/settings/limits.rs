@@ -1,0 +1,91 @@
+//! The limits and budgets that the spec names: sends the change of [`crate::settings::limits`].
+
+use xmpp_core::modules::sizing::Size;
+use xmpp_node_api::admin::{Request, call};
+use xmpp_node_api::status::NodeStatus;
+
+use super::{Results, Run, Setting, State, hash, needs_level, no_leader, size};
+use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::limits::{self, Former, Values};
+
+/// Key of the cluster's record: the [`Former`] values.
+const NOTE: &str = "limits";
+
+pub(super) struct Limits {
+    wanted: Values,
+    former: Former,
+}
+
+impl Limits {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+        let wanted = limits::wanted(&ctx.cluster.spec);
+        let former: Former = ctx.noted(NOTE).unwrap_or_default();
+        let is_managed = !wanted.is_empty() || !former.is_empty() || ctx.manages_size();
+        is_managed.then_some(Self { wanted, former })
+    }
+}
+
+impl Setting for Limits {
+    const NAME: &str = "limits";
+    const LEVEL: u16 = 5;
+
+    fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
+        let size = leader.size.map(|it| it.expected_users);
+        Some(hash(&(size, ctx.size_fault())))
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        // The defaults of the other limits depend on the size, so they wait if it changes.
+        size::apply(run).await?;
+        if run.changed {
+            return Ok(());
+        }
+
+        let (wanted, held) = (&self.wanted, run.request(call::ShowLimits {}).await?);
+        if let Some(why) = limits::memory_fault(&run.ctx.memory_limit(), wanted)
+            && limits::takes_more_memory(wanted, &held)
+        {
+            let message = format!("{why}; until this is fixed, the limits are not updated");
+            return run.fail("ExceedsMemory", message);
+        }
+
+        let size = run
+            .leader
+            .size
+            .map_or(Size::MINIMUM, |it| Size::new(it.expected_users));
+        let mut noted = limits::with_new(&self.former, wanted, &held, size);
+        run.note(NOTE, (!noted.is_empty()).then_some(&noted))
+            .await?;
+        if let Some(change) = limits::change(wanted, &noted, &held, size) {
+            if !run.send("spec.limits", &Request::SetLimits(change)).await? {
+                return Ok(());
+            }
+            run.event(
+                "LimitsChanged",
+                "applied the limits and budgets in the spec".to_owned(),
+            );
+        }
+
+        noted.retain(|key, _| wanted.contains_key(key));
+        run.note(NOTE, (!noted.is_empty()).then_some(&noted)).await
+    }
+
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        let (holds, text) = match (
+            state,
+            limits::memory_fault(&ctx.memory_limit(), &self.wanted),
+        ) {
+            (State::NoLeader, _) => (None, no_leader()),
+            // Such a cluster does not show its limits. It may have been initialised with these.
+            (State::TooEarly(leader), _) => (None, needs_level("spec.limits", leader)),
+            (State::Failed(fault), _) => (Some(false), fault),
+            (_, Some(message)) => (Some(false), ("MemoryLimitLow", message)),
+            (_, None) => {
+                let advice = ctx.volume_advice().unwrap_or_default();
+                let message = format!("the limits and budgets in the spec are in effect{advice}");
+                (Some(true), ("Applied", message))
+            }
+        };
+        results.set("LimitsReady", holds, text);
+    }
+}

@@ -1,0 +1,170 @@
+//! What a topic works with: requests to the leader, notes in the record, events and a cache.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::json;
+use xmpp_node_api::admin::{AdminError, Call, ErasureTarget, ErrorCode, Request, call};
+use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::admin::ClientError;
+
+use super::hash;
+use crate::api::NewEvent;
+use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::settings::domains::Fault;
+
+/// The work of one topic in one reconciliation.
+pub(super) struct Run<'a> {
+    pub(super) reconciler: &'a Reconciler,
+    pub(super) ctx: &'a ReconcileContext<'a>,
+    pub(super) leader: &'a NodeStatus,
+    /// The replicated state was changed.
+    pub(super) changed: bool,
+    /// The topic must run again, even if its inputs stay the same.
+    pub(super) is_unfinished: bool,
+    pub(super) faults: Vec<Fault>,
+    /// The erasures that wait for the level.
+    pub(super) held_back: Vec<ErasureTarget>,
+    pub(super) events: Vec<NewEvent>,
+    pub(super) slots: BTreeMap<String, u64>,
+    notes: &'a mut BTreeMap<&'static str, Option<String>>,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn new(
+        reconciler: &'a Reconciler,
+        ctx: &'a ReconcileContext<'a>,
+        leader: &'a NodeStatus,
+        notes: &'a mut BTreeMap<&'static str, Option<String>>,
+        slots: BTreeMap<String, u64>,
+    ) -> Self {
+        Self {
+            reconciler,
+            ctx,
+            leader,
+            changed: false,
+            is_unfinished: false,
+            faults: Vec::new(),
+            held_back: Vec::new(),
+            events: Vec::new(),
+            slots,
+            notes,
+        }
+    }
+
+    /// Whether the cluster was found in line with the spec.
+    pub(super) fn is_settled(&self) -> bool {
+        !self.changed && !self.is_unfinished && self.faults.is_empty() && self.held_back.is_empty()
+    }
+
+    /// Sends a request without which the topic cannot continue.
+    pub(super) async fn request<C: Call>(&self, call: C) -> Result<C::Response> {
+        self.ctx.request(&self.leader.name, call).await
+    }
+
+    /// Sends a request, and returns why the leader refuses it. The loss of the leader is an error.
+    pub(super) async fn refusal(&self, request: &Request) -> Result<Option<AdminError>> {
+        match self.ctx.ask(&self.leader.name, request).await {
+            Ok(_) => Ok(None),
+            Err(ReconcileError::Member {
+                error: ClientError::Refused(refused),
+                ..
+            }) if !matches!(refused.code, ErrorCode::NotLeader | ErrorCode::Timeout) => {
+                Ok(Some(refused))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Sends a change, and returns whether it was accepted. A refusal becomes a fault of `field`.
+    pub(super) async fn send(&mut self, field: &str, request: &Request) -> Result<bool> {
+        let error = self.refusal(request).await?;
+        self.changed |= error.is_none();
+        self.faults
+            .extend(error.iter().map(|it| refused(field, it)));
+        Ok(error.is_none())
+    }
+
+    /// Ends the topic's work with a fault.
+    #[expect(clippy::result_large_err, reason = "the topics return it")]
+    pub(super) fn fail(&mut self, reason: &'static str, message: String) -> Result<()> {
+        self.faults.push((reason, message));
+        Ok(())
+    }
+
+    /// Sets or removes a note in the cluster's record, unless it has that value already.
+    pub(super) async fn note(
+        &mut self,
+        key: &'static str,
+        value: Option<&(impl Serialize + Sync)>,
+    ) -> Result<()> {
+        let text = value.map(|it| json!(it).to_string());
+        let observed = || {
+            self.ctx
+                .noted::<serde_json::Value>(key)
+                .map(|it| it.to_string())
+        };
+        if self.notes.get(key).cloned().unwrap_or_else(observed) != text {
+            self.reconciler.write_note(self.ctx, key, value).await?;
+            self.notes.insert(key, text);
+        }
+        Ok(())
+    }
+
+    pub(super) fn event(&mut self, reason: &str, note: String) {
+        self.events.push(NewEvent {
+            warning: false,
+            reason: reason.to_owned(),
+            subject: String::new(),
+            note,
+        });
+    }
+
+    /// Remembers a value that cannot be compared with the cluster, because that hides or normalises it.
+    pub(super) fn remember(&mut self, slot: &str, value: &impl Serialize) {
+        self.slots.insert(slot.to_owned(), self.hash(value));
+    }
+
+    /// Whether this value was the last one that was remembered in the slot.
+    pub(super) fn remembers(&self, slot: &str, value: &impl Serialize) -> bool {
+        self.slots.get(slot) == Some(&self.hash(value))
+    }
+
+    /// A cluster that starts again from nothing has another id.
+    fn hash(&self, value: &impl Serialize) -> u64 {
+        hash(&json!((value, &self.leader.cluster_id)))
+    }
+
+    /// Whether the target is a room service without any room.
+    pub(super) async fn is_empty_service(&self, target: &ErasureTarget) -> Result<bool> {
+        if !matches!(target, ErasureTarget::RoomService { .. }) {
+            return Ok(false);
+        }
+        let size = self
+            .request(call::MeasureErasure(target.clone().into()))
+            .await?;
+        Ok(size.rooms == 0)
+    }
+
+    /// Ends the grace period of a room service that was empty, unless it got a room before it went
+    /// out of service.
+    pub(super) async fn erase_if_empty(&self, target: ErasureTarget) -> Result<()> {
+        if self.is_empty_service(&target).await? {
+            // If this is refused, the service waits like any other.
+            self.refusal(&Request::EraseNow {
+                targets: vec![target],
+            })
+            .await?;
+        }
+        Ok(())
+    }
+}
+
+/// The fault of a field whose request the leader has refused.
+pub(super) fn refused(field: &str, error: &AdminError) -> Fault {
+    let fix = error.fix.as_ref().map(|fix| format!("; {fix}"));
+    (
+        "Refused",
+        format!("{field}: {error}{}", fix.unwrap_or_default()),
+    )
+}

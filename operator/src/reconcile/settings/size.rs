@@ -1,0 +1,76 @@
+//! Sends `spec.expectedUsers` to the leader, which refuses it until all members have enough memory.
+
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::Request;
+
+use super::{Run, level};
+use crate::build::volumes;
+use crate::model::quantity;
+use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::limits;
+
+/// Key of the cluster's record. It is present while the size of the cluster comes from the spec.
+const NOTE: &str = "sized";
+
+impl ReconcileContext<'_> {
+    /// Whether the spec sets the size of the cluster, or has set it and must restore the default.
+    pub(super) fn manages_size(&self) -> bool {
+        self.cluster.spec.expected_users.is_some() || self.noted::<bool>(NOTE).is_some()
+    }
+
+    /// Why the size in the spec must change neither the pods nor the cluster.
+    pub(in crate::reconcile) fn size_fault(&self) -> Option<String> {
+        let statuses = self.view.statuses().into_iter();
+        let held = statuses.filter_map(|it| it.size).max_by_key(|it| it.users);
+        limits::size_fault(&self.cluster.spec, held, self.manages_size())
+    }
+
+    /// Advice for volumes that are smaller than those of a new cluster with this spec.
+    pub(super) fn volume_advice(&self) -> Option<String> {
+        let spec = &self.cluster.spec;
+        let new = volumes::template(spec, &[]).size;
+        let real = volumes::with_real_size(spec, &self.observed.claims);
+        let is_smaller = quantity(real.volume_size()) < quantity(&new);
+        let is_derived = spec.recommended_volume().as_ref() == Some(&new);
+        (is_derived && is_smaller && !self.observed.claims.is_empty()).then(|| {
+            format!("; existing volumes are not resized automatically, so to fit spec.expectedUsers, set spec.storage.size to {new}")
+        })
+    }
+}
+
+/// *Writes.* Gives the cluster the size in the spec.
+pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
+    let (ctx, leader) = (run.ctx, run.leader);
+    if !ctx.manages_size() {
+        return Ok(());
+    }
+    if let Some(message) = ctx.size_fault() {
+        return run.fail("InvalidSpec", message);
+    }
+
+    let expected_users = ctx.cluster.spec.expected_users();
+    if expected_users.is_some() && leader.size.is_none() {
+        let message = format!(
+            "spec.expectedUsers: requires cluster level {} (release 0.4.0), but the cluster is at level {}: see `xmpp cluster level`",
+            Level::SIZING,
+            level(leader)
+        );
+        return run.fail("WaitsForLevel", message);
+    }
+
+    let differs = leader.size.and_then(|it| it.expected_users) != expected_users;
+    run.note(NOTE, (differs || expected_users.is_some()).then_some(&true))
+        .await?;
+    if differs
+        && run
+            .send("spec.expectedUsers", &Request::SetSize { expected_users })
+            .await?
+    {
+        let advice = ctx.volume_advice().unwrap_or_default();
+        run.event(
+            "LimitsChanged",
+            format!("applied spec.expectedUsers{advice}"),
+        );
+    }
+    Ok(())
+}

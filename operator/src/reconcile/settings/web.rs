@@ -1,0 +1,137 @@
+//! `spec.web`: sends the changes of [`crate::settings::web`]. A fault affects only `WebReady`.
+
+use kube::ResourceExt as _;
+use ring::hmac;
+use xmpp_node_api::admin::call;
+
+use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
+use crate::keyring::KeyError;
+use crate::model::names::SERVES_WEB;
+use crate::reconcile::{ReconcileContext, Reconciler, Result};
+use crate::settings::web::{Entry, Record, Wanted, trim};
+
+/// Key of the cluster's record: the [`Record`] of web accounts.
+const NOTE: &str = "webAccounts";
+/// The maximum number of changes in one reconciliation. A member needs a tenth of a second to hash a password.
+const MAX_CHANGES: usize = 10;
+
+pub(super) struct WebAccounts {
+    wanted: Wanted,
+    record: Record,
+}
+
+impl WebAccounts {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Result<Option<Self>, KeyError> {
+        let record: Record = ctx.noted(NOTE).unwrap_or_default();
+        if ctx.cluster.spec.web.is_none() && record.values().all(|it| *it == Entry::Removed) {
+            return Ok(None);
+        }
+        let wanted = Wanted::read(ctx.cluster, &ctx.observed.secrets, &hash_key(ctx)?);
+        Ok(Some(Self { wanted, record }))
+    }
+}
+
+impl Setting for WebAccounts {
+    const NAME: &str = "web";
+    const LEVEL: u16 = 6;
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let Self { wanted, record } = self;
+        let held = run.request(call::ListWebAccounts {}).await?;
+        let mut changes = wanted.changes(record, &held);
+        if changes.is_empty() {
+            return Ok(());
+        }
+
+        // A full cluster rejects new accounts, which must not hold back the other changes.
+        changes.sort_by_key(|change| held.iter().all(|it| it.name != change.name));
+        changes.truncate(MAX_CHANGES);
+        // Each account is recorded before its request, so that an interruption loses none.
+        record.extend(changes.iter().map(|it| (it.name.clone(), Entry::Unknown)));
+        run.note(NOTE, Some(&*record)).await?;
+
+        let mut changed = Vec::new();
+        for change in changes {
+            let field = format!("spec.web: account {}", change.name);
+            if run.send(&field, &change.request).await? {
+                let verb = if change.after == Entry::Removed {
+                    "removed"
+                } else {
+                    "set"
+                };
+                changed.push(format!("{verb} {}", change.name));
+                record.insert(change.name, change.after);
+            }
+        }
+
+        if run.changed {
+            let note = format!("web accounts now match spec.web: {}", changed.join(", "));
+            run.event("WebAccountsChanged", note);
+        }
+        trim(record);
+        run.note(NOTE, Some(&*record)).await
+    }
+
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        if ctx.cluster.spec.web.is_none() {
+            return;
+        }
+
+        let mut pods = ctx.observed.pods.iter();
+        let is_served = pods.all(|it| it.annotations().contains_key(SERVES_WEB));
+        let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
+        let fault = self.wanted.faults.into_iter().next();
+        let (holds, text) = match fault.map_or(state, State::Failed) {
+            State::Failed(fault) => (Some(false), fault),
+            _ if ctx.cluster.spec.web_port().is_none() => says(
+                Some(false),
+                "Disabled",
+                "spec.config.web.listen disables the web pages: remove that key",
+            ),
+            State::NoLeader => (None, no_leader()),
+            State::TooEarly(_) => (Some(false), needs_upgrade("spec.web")),
+            State::Changed => says(
+                None,
+                "Changing",
+                "the operator is updating the web accounts",
+            ),
+            State::Unchanged if !is_served => says(
+                None,
+                "RestartPending",
+                "each member serves the web pages after the operator has restarted its pod",
+            ),
+            State::Unchanged => says(
+                Some(true),
+                "Served",
+                "open the web pages with `kubectl xmpp web`",
+            ),
+        };
+        results.set("WebReady", holds, text);
+    }
+}
+
+impl Reconciler {
+    /// *Writes.* Notes that old passwords and removed accounts may be back.
+    pub(in crate::reconcile) async fn rewind_web(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        let Some(record) = ctx.noted::<Record>(NOTE) else {
+            return Ok(());
+        };
+        let record: Record = record.into_keys().map(|it| (it, Entry::Unknown)).collect();
+        self.write_note(ctx, NOTE, Some(&record)).await
+    }
+}
+
+/// The record is a ConfigMap, so the key of its hashes comes from a Secret: that of the internal CA, which grants full access anyway.
+fn hash_key(ctx: &ReconcileContext<'_>) -> Result<hmac::Key, KeyError> {
+    let name = ctx.cluster.names.internal_ca();
+    let key = ctx
+        .observed
+        .secrets
+        .own
+        .get(&name)
+        .and_then(|it| it.get("ca.key"));
+    Ok(hmac::Key::new(
+        hmac::HMAC_SHA256,
+        key.ok_or(KeyError::Damaged(name))?,
+    ))
+}
