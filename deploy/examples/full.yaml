@@ -250,9 +250,13 @@ spec:
     schedule: "0 3 * * *"
     timeZone: Europe/Oslo
     keep: 30
+    # Reads the newest backup every Sunday.
+    verify:
+      schedule: "0 5 * * 0"
     # Public keys used to encrypt the backups. Create a key pair with `xmpp backup key`.
+    # Replace this key: nobody has its private key, so its backups cannot be restored.
     recipients:
-      - age1sp59yq44dxcgcefsek5w0hjav5g7nlj8p7pm63xqg7xpxz5gts2qqka0lk
+      - age17xdruqz9wv9ard72998f3gncda5d4gf2hhslgppgk5ud7k05f5uqzgqhdj
     s3:
       bucket: backups
       prefix: xmpp/calls
@@ -264,6 +268,14 @@ spec:
       ca:
         configMapRef:
           name: store-ca
+  # The Jobs that create, verify and restore backups.
+  jobTemplate:
+    metadata:
+      labels:
+        sidecar.istio.io/inject: "false"
+    resources:
+      limits:
+        cpu: 500m
   # Federation with other XMPP servers. `federation: {}` allows all domains.
   federation:
     # Disabled, Push, List or Open.

@@ -2,8 +2,9 @@
 //!
 //! | Module | Contains |
 //! |---|---|
-//! | [`objects`] | *pure*: the CronJob that makes backups, the Job that restores one, and the claim for them |
-//! | `history` | *pure*: what became of these Jobs, as conditions and status |
+//! | [`objects`], `pod`, `template` | *pure*: the CronJobs that make and verify backups, the Job that restores one, and the claim for them |
+//! | `history`, [`stuck`] | *pure*: what became of these Jobs, and which of them must be stopped |
+//! | `schedule`, `conditions` | *pure*: when a success is overdue; conditions and status |
 //! | [`restoring`] | *pure*: how a new cluster begins with a backup |
 //! | [`recovery`] | how a cluster goes on that has lost a majority for good |
 //!
@@ -11,31 +12,99 @@
 //! which otherwise may only read. **No backup replaces a state**: a Job restores only if no member was ever initialised, and a node with
 //! data refuses it in any case.
 
+mod conditions;
 mod history;
 pub mod objects;
+mod pod;
 pub mod recovery;
 pub mod restoring;
+mod schedule;
+pub mod stuck;
+mod template;
 
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 
-use crate::api::{Access, ApiError, Object};
+use crate::api::{Access, ApiError, Object, SeenEvent};
 use crate::crd::Named;
 use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
 
-pub use self::history::{conclude, unstarted};
+pub use self::conditions::{conclude, may_change};
+use self::history::{is, time};
+use self::schedule::Schedule;
+
+/// Why an object was not written: a reason in one word, and a message.
+pub type Refusal = (&'static str, String);
+
+/// What the operator or the API server refused.
+#[derive(Clone, Debug, Default)]
+pub struct Refusals {
+    /// Of the objects that make backups.
+    pub backup: Option<Refusal>,
+    /// Of the CronJob that verifies them.
+    pub verify: Option<Refusal>,
+}
 
 /// The objects that make and restore backups.
 #[derive(Clone, Debug, Default)]
 pub struct BackupJobs {
-    /// The CronJob that makes backups.
-    pub schedule: Option<Object>,
+    /// The CronJobs that make and verify backups.
+    pub cron_jobs: Vec<Object>,
     /// All Jobs for backups, also those that somebody made by hand from the CronJob.
     pub jobs: Vec<Object>,
     /// Their pods.
     pub pods: Vec<Pod>,
     /// The claim that the operator created for backups.
     pub claim: Option<Object>,
+    /// The newest warning of each Job without a running pod, and of each CronJob that cannot create its Job.
+    pub events: BTreeMap<String, SeenEvent>,
+}
+
+impl BackupJobs {
+    /// The CronJob of a component.
+    #[must_use]
+    pub fn cron_job(&self, component: &str) -> Option<&Object> {
+        self.cron_jobs.iter().find(|it| is(it, component))
+    }
+
+    fn cron_job_of(&self, job: &Object) -> Option<&Object> {
+        self.cron_job(job.0["metadata"]["labels"]["app.kubernetes.io/component"].as_str()?)
+    }
+
+    /// *Reads.* Only events say why a pod or a Job was refused.
+    async fn read_events(&mut self, access: &Access, namespace: &str) -> Result<(), ApiError> {
+        for job in &self.jobs {
+            if stuck::waiting_since(job, &self.pods).is_some() {
+                let (kind, name) = stuck::pending(job, &self.pods)
+                    .map_or_else(|| ("Job", job.name()), |pod| ("Pod", pod));
+                let newest = access
+                    .events(namespace, kind, name)
+                    .await?
+                    .into_iter()
+                    .next();
+                self.events
+                    .extend(newest.map(|it| (job.name().to_owned(), it)));
+            }
+        }
+
+        for cron_job in &self.cron_jobs {
+            let last = time(&cron_job.0["status"]["lastScheduleTime"])
+                .or_else(|| time(&cron_job.0["metadata"]["creationTimestamp"]));
+            let due = last.and_then(|it| Schedule::of(cron_job)?.next(it));
+            if let Some(due) = due.filter(|it| *it < Timestamp::now()) {
+                let events = access.events(namespace, "CronJob", cron_job.name()).await?;
+                let refusal = events
+                    .into_iter()
+                    .find(|it| it.reason == "FailedCreate" && it.at >= due);
+                self.events
+                    .extend(refusal.map(|it| (cron_job.name().to_owned(), it)));
+            }
+        }
+        Ok(())
+    }
 }
 
 /// *Reads.* Reads the objects that make and restore backups. For a cluster without backups that is one request, which may fail: the
@@ -49,7 +118,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
     let schedules = access.list("CronJob", namespace, &labels).await;
     if !cluster.spec.uses_backups() {
         return Ok(BackupJobs {
-            schedule: schedules.unwrap_or_default().pop(),
+            cron_jobs: schedules.unwrap_or_default(),
             ..BackupJobs::default()
         });
     }
@@ -66,19 +135,20 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
         }
         None => None,
     };
-    Ok(BackupJobs {
-        schedule: schedules?.pop(),
+
+    let mut found = BackupJobs {
+        cron_jobs: schedules?,
         jobs,
         pods,
         claim,
-    })
+        events: BTreeMap::new(),
+    };
+    found.read_events(access, namespace).await?;
+    Ok(found)
 }
 
 /// A fault of what the spec names: a reason in one word, and a message with field, object and remedy.
-fn missing<'a>(
-    named: impl Iterator<Item = Named<'a>>,
-    secrets: &Secrets,
-) -> Option<(&'static str, String)> {
+fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Refusal> {
     for Named {
         field,
         kind,

@@ -32,6 +32,7 @@ pub(crate) use self::network::port_of;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
+pub(crate) use self::template::{merge_metadata, merge_other};
 
 /// The input of [`objects`] beside the cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -99,7 +100,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
     let given = given.and_then(|template| template.metadata.as_ref());
     for service in &mut services {
         let at = "spec.serviceTemplate";
-        template::merge_metadata(&mut service["metadata"], given, at)?;
+        merge_metadata(&mut service["metadata"], given, at)?;
     }
     for service in &mut services {
         if let Some(Value::Object(annotations)) = service.pointer_mut("/metadata/annotations") {

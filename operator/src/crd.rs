@@ -29,7 +29,9 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::backups::{BackupSpec, BackupVolume, ClaimRef, Named, RestoreSpec, S3Spec};
+pub use self::backups::{
+    BackupSpec, BackupVolume, ClaimRef, JobTemplate, Named, RestoreSpec, S3Spec, VerifySpec,
+};
 pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Quantities, ResourcesSpec, Size};
 pub use self::browsers::{
     AnonymousSpec, GatewayRef, HttpRouteSpec, IngressSpec, RelayKind, RelaySpec, RelayTransport,
@@ -284,6 +286,9 @@ pub struct XmppClusterSpec {
     #[schemars(schema_with = "template::node_config")]
     pub config: Option<serde_json::Map<String, serde_json::Value>>,
 
+    /// Labels, annotations, resources and pod settings of the Jobs that create, verify and restore backups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub job_template: Option<JobTemplate>,
     /// Scheduled backups. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupSpec>,

@@ -1,5 +1,7 @@
 //! The operator's own metrics and health, over plain HTTP for probes and for Prometheus.
 
+mod backups;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -18,6 +20,8 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use xmpp_web::server::{self, Plain};
 
+pub use self::backups::BackupMetrics;
+
 /// Most connections at once: the kubelet's probes and a few scrapers need far fewer.
 const MOST_CONNECTIONS: usize = 64;
 
@@ -30,6 +34,8 @@ struct Kind {
 /// The operator's metrics. Clones share the same counters.
 #[derive(Clone)]
 pub struct Metrics {
+    /// The metrics of each cluster's backups.
+    pub backups: BackupMetrics,
     registry: Arc<Registry>,
     requests: Family<Kind, Counter>,
     writes: Counter,
@@ -66,7 +72,10 @@ impl Default for Metrics {
             "1 while this replica holds the Lease",
             leads.clone(),
         );
+        let backups = BackupMetrics::default();
+        registry.register_collector(Box::new(backups.clone()));
         Self {
+            backups,
             registry: Arc::new(registry),
             requests,
             writes,

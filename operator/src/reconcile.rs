@@ -86,7 +86,6 @@ mod unused;
 mod volumes;
 
 use self::apply::Applied;
-use self::backups::Refusal;
 use self::bridges::BridgesResult;
 use self::conclude::conclude;
 use self::conflicts::stands_back;
@@ -139,7 +138,7 @@ struct Done {
     /// The condition of the proxy for Jitsi.
     proxy: Option<Verdict>,
     /// What the API server refused of the objects for backups.
-    backups: Option<Refusal>,
+    backups: backup::Refusals,
     /// The plan's step was taken.
     step: bool,
     /// The update that waits for the owner, if the objects were built.
@@ -191,6 +190,7 @@ impl Reconciler {
     pub fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
         self.turns.keep_only(namespace, uids);
         self.memory.keep_only(uids);
+        self.metrics.backups.keep_only(namespace, uids);
     }
 
     /// Runs one reconciliation. If it fails, the resource's status says so.
@@ -312,7 +312,7 @@ impl Reconciler {
         self.reconcile_settings(ctx, done).await?;
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;
-            done.backups = refusal.flatten();
+            done.backups = refusal.unwrap_or_default();
         }
         done.integrations = self.reconcile_integrations(ctx).await?;
         done.proxy = self.reconcile_proxy(ctx).await?;

@@ -128,6 +128,8 @@ impl Findings<'_> {
 pub struct BackupFindings {
     /// The last backup, if the spec asks for any.
     pub last: Option<BackupStatus>,
+    /// A Job is unfinished, or a backup is nearly overdue.
+    pub may_change: bool,
     /// Conditions about what the spec asks for.
     pub told: Vec<Verdict>,
 }

@@ -8,6 +8,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
+    sidecar.istio.io/inject: "false"
   name: xmpp-backup
   namespace: calls
   ownerReferences:
@@ -21,12 +22,15 @@ spec:
   failedJobsHistoryLimit: 1
   jobTemplate:
     metadata:
+      annotations:
+        xmppcluster.dev/job-revision: 59783b8b150ba6236ea248805673a4ef
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
+        sidecar.istio.io/inject: "false"
     spec:
       backoffLimit: 3
       template:
@@ -37,12 +41,13 @@ spec:
             app.kubernetes.io/managed-by: xmpp-operator
             app.kubernetes.io/name: xmpp-backup
             app.kubernetes.io/part-of: xmpp-cluster
+            sidecar.istio.io/inject: "false"
         spec:
           automountServiceAccountToken: false
           containers:
           - args:
             - --admin
-            - xmpp.calls.svc.cluster.local:8443
+            - xmpp.$(POD_NAMESPACE).svc.cluster.local:8443
             - --certificate
             - /etc/xmpp/certificate/tls.crt
             - --key
@@ -58,7 +63,7 @@ spec:
             - --keep
             - "30"
             - --recipient
-            - age1sp59yq44dxcgcefsek5w0hjav5g7nlj8p7pm63xqg7xpxz5gts2qqka0lk
+            - age17xdruqz9wv9ard72998f3gncda5d4gf2hhslgppgk5ud7k05f5uqzgqhdj
             command:
             - /bin/xmpp
             env:
@@ -68,6 +73,13 @@ spec:
               value: /dev/termination-log
             - name: XMPP_BACKUP_PROGRESS
               value: "true"
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: XMPP_BACKUP_MAX_AGE
+              value: "off"
             - name: AWS_ACCESS_KEY_ID
               valueFrom:
                 secretKeyRef:
@@ -93,6 +105,7 @@ spec:
             name: xmpp
             resources:
               limits:
+                cpu: 500m
                 memory: 1Gi
               requests:
                 cpu: 100m
@@ -149,6 +162,147 @@ spec:
   timeZone: Europe/Oslo
 ---
 apiVersion: batch/v1
+kind: CronJob
+metadata:
+  labels:
+    app.kubernetes.io/component: verify
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/managed-by: xmpp-operator
+    app.kubernetes.io/name: xmpp-backup
+    app.kubernetes.io/part-of: xmpp-cluster
+    sidecar.istio.io/inject: "false"
+  name: xmpp-verify
+  namespace: calls
+  ownerReferences:
+  - apiVersion: xmppcluster.dev/v1alpha1
+    controller: true
+    kind: XmppCluster
+    name: xmpp
+    uid: 11111111-2222-3333-4444-555555555555
+spec:
+  concurrencyPolicy: Forbid
+  failedJobsHistoryLimit: 1
+  jobTemplate:
+    metadata:
+      annotations:
+        xmppcluster.dev/job-revision: b34a2c982afad61961a6fc9c62954b4e
+      labels:
+        app.kubernetes.io/component: verify
+        app.kubernetes.io/instance: xmpp
+        app.kubernetes.io/managed-by: xmpp-operator
+        app.kubernetes.io/name: xmpp-backup
+        app.kubernetes.io/part-of: xmpp-cluster
+        sidecar.istio.io/inject: "false"
+    spec:
+      backoffLimit: 3
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/component: verify
+            app.kubernetes.io/instance: xmpp
+            app.kubernetes.io/managed-by: xmpp-operator
+            app.kubernetes.io/name: xmpp-backup
+            app.kubernetes.io/part-of: xmpp-cluster
+            sidecar.istio.io/inject: "false"
+        spec:
+          automountServiceAccountToken: false
+          containers:
+          - args:
+            - backup
+            - verify
+            - --endpoint
+            - https://s3.example.test:9000
+            - --region
+            - eu-north-1
+            - s3://backups/xmpp/calls
+            - --cluster
+            - c1
+            command:
+            - /bin/xmpp
+            env:
+            - name: TMPDIR
+              value: /tmp
+            - name: XMPP_BACKUP_REPORT
+              value: /dev/termination-log
+            - name: XMPP_BACKUP_PROGRESS
+              value: "true"
+            - name: XMPP_BACKUP_VERIFY_NEWEST
+              value: "true"
+            - name: AWS_ACCESS_KEY_ID
+              valueFrom:
+                secretKeyRef:
+                  key: AWS_ACCESS_KEY_ID
+                  name: backup-store
+                  optional: false
+            - name: AWS_SECRET_ACCESS_KEY
+              valueFrom:
+                secretKeyRef:
+                  key: AWS_SECRET_ACCESS_KEY
+                  name: backup-store
+                  optional: false
+            - name: AWS_SESSION_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  key: AWS_SESSION_TOKEN
+                  name: backup-store
+                  optional: true
+            - name: AWS_CA_BUNDLE
+              value: /etc/xmpp/store-ca/file
+            image: registry.example.test/xmpp-node:0.2.0
+            imagePullPolicy: Always
+            name: xmpp
+            resources:
+              limits:
+                cpu: 500m
+                memory: 1Gi
+              requests:
+                cpu: 100m
+                memory: 64Mi
+            securityContext:
+              allowPrivilegeEscalation: false
+              capabilities:
+                drop:
+                - ALL
+              readOnlyRootFilesystem: true
+            terminationMessagePolicy: FallbackToLogsOnError
+            volumeMounts:
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/xmpp/store-ca
+              name: store-ca
+              readOnly: true
+          enableServiceLinks: false
+          imagePullSecrets:
+          - name: registry
+          nodeSelector:
+            example.com/pool: calls
+          priorityClassName: high
+          restartPolicy: Never
+          securityContext:
+            fsGroup: 65532
+            fsGroupChangePolicy: OnRootMismatch
+            runAsGroup: 65532
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile:
+              type: RuntimeDefault
+          tolerations:
+          - key: example.com/pool
+            value: calls
+          volumes:
+          - emptyDir: {}
+            name: tmp
+          - configMap:
+              items:
+              - key: ca.crt
+                path: file
+              name: store-ca
+            name: store-ca
+  schedule: 0 5 * * 0
+  successfulJobsHistoryLimit: 1
+  timeZone: Europe/Oslo
+---
+apiVersion: batch/v1
 kind: Job
 metadata:
   labels:
@@ -157,7 +311,8 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-4102c785
+    sidecar.istio.io/inject: "false"
+  name: xmpp-restore-2faf6815
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -175,12 +330,13 @@ spec:
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
+        sidecar.istio.io/inject: "false"
     spec:
       automountServiceAccountToken: false
       containers:
       - args:
         - --admin
-        - xmpp-0.xmpp-nodes.calls.svc.cluster.local:8443
+        - xmpp-0.xmpp-nodes.$(POD_NAMESPACE).svc.cluster.local:8443
         - --certificate
         - /etc/xmpp/certificate/tls.crt
         - --key
@@ -202,6 +358,11 @@ spec:
           value: /dev/termination-log
         - name: XMPP_BACKUP_PROGRESS
           value: "true"
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
         - name: XMPP_RESTORE_POSTGRESQL_URL_FILE
           value: /etc/xmpp/database/file
         - name: XMPP_RESTORE_POSTGRESQL_CA_FILE
@@ -211,6 +372,7 @@ spec:
         name: xmpp
         resources:
           limits:
+            cpu: 500m
             memory: 1Gi
           requests:
             cpu: 100m
@@ -314,6 +476,8 @@ spec:
   failedJobsHistoryLimit: 1
   jobTemplate:
     metadata:
+      annotations:
+        xmppcluster.dev/job-revision: adf4d81f90b189b08be3b326d30df4be
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -335,7 +499,7 @@ spec:
           containers:
           - args:
             - --admin
-            - xmpp.calls.svc.cluster.local:8443
+            - xmpp.$(POD_NAMESPACE).svc.cluster.local:8443
             - --certificate
             - /etc/xmpp/certificate/tls.crt
             - --key
@@ -357,6 +521,13 @@ spec:
               value: /dev/termination-log
             - name: XMPP_BACKUP_PROGRESS
               value: "true"
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: XMPP_BACKUP_MAX_AGE
+              value: "off"
             - name: XMPP_BACKUP_INCREMENTAL
               value: "true"
             - name: XMPP_BACKUP_CA_CERTIFICATE
@@ -459,7 +630,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-44d244d3
+  name: xmpp-restore-bfcdb936
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -482,7 +653,7 @@ spec:
       containers:
       - args:
         - --admin
-        - xmpp-0.xmpp-nodes.calls.svc.cluster.local:8443
+        - xmpp-0.xmpp-nodes.$(POD_NAMESPACE).svc.cluster.local:8443
         - --certificate
         - /etc/xmpp/certificate/tls.crt
         - --key
@@ -504,6 +675,11 @@ spec:
           value: /dev/termination-log
         - name: XMPP_BACKUP_PROGRESS
           value: "true"
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
         image: xmpp-node:0.2.0
         imagePullPolicy: IfNotPresent
         name: xmpp

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
+use super::stuck::obstacle;
 use super::{BackupJobs, missing};
 use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
@@ -44,12 +45,23 @@ pub fn progress(
     if let Some((_, message)) = missing(restore.named().chain(database), secrets) {
         return Some(Restoring::Failed(message));
     }
-    let wanted = objects::restore(cluster, restore, id);
+    let wanted = match objects::restore(cluster, restore, id) {
+        Ok(job) => job,
+        Err(error) => return Some(Restoring::Failed(format!("{error:#}"))),
+    };
     let mut jobs = found.jobs.iter();
     let Some(job) = jobs.find(|job| wanted["metadata"]["name"] == job.name()) else {
         return Some(Restoring::Due);
     };
     let name = job.name();
+    if let Some(obstacle) = obstacle(job, found, now) {
+        let message = format!("Job {name} has not started: {}", obstacle.cause);
+        return Some(match obstacle.is_fault {
+            true => Restoring::Failed(format!("spec.restoreFrom: {message}")),
+            false => Restoring::Running(message),
+        });
+    }
+
     Some(match end(job) {
         None => {
             let failed = job.0["status"]["failed"].as_u64().unwrap_or_default();
@@ -85,6 +97,10 @@ pub fn outdated<'a>(
     let restore = cluster.spec.restore_from.as_ref();
     let wanted = restore.zip(record.id());
     let wanted = wanted.map(|(restore, id)| objects::restore(cluster, restore, id));
+    // A mistake in the template must not end a restore that is running.
+    let Ok(wanted) = wanted.transpose() else {
+        return Vec::new();
+    };
     let wanted = wanted.as_ref().map(|job| &job["metadata"]["name"]);
     let jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
     jobs.filter(|job| wanted.is_none_or(|wanted| *wanted != *job.name()))

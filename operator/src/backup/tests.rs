@@ -1,6 +1,8 @@
 //! Backups in each state of their Jobs, a restoration from begin to end, and a recovery with and without consent.
 
+mod conditions;
 mod jobs;
+mod template;
 
 use std::path::PathBuf;
 
@@ -8,14 +10,15 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use xmpp_node_api::admin::{Place, Survivors};
 
-use super::objects::{BACKUP, RESTORE};
+use super::objects::{BACKUP, RESTORE, VERIFY};
 use super::recovery::{lost, surviving};
 use super::*;
 use crate::build::tests::cluster;
 use crate::crd::XmppCluster;
+use crate::crd::status::BackupStatus;
 use crate::members::view::{Pod as Member, View};
 use crate::model::names::RECOVER;
-use crate::model::{Record, Restoring, Step, Waiting};
+use crate::model::{Record, Restoring, Step, Verdict, Waiting};
 use crate::plan::plan;
 use crate::plan::tests::{names, node, pod};
 
@@ -48,6 +51,23 @@ fn passphrase() -> Secrets {
     }
 }
 
+/// The CronJob that makes backups.
+fn cron_job(cluster: &Cluster) -> Object {
+    let backup = cluster.spec.backup.as_ref().expect("it is asked for");
+    Object(objects::schedule(cluster, backup).expect("valid"))
+}
+
+/// The status, and the condition `BackupsReady`.
+fn judged(
+    cluster: &Cluster,
+    found: &BackupJobs,
+    secrets: &Secrets,
+) -> Option<(BackupStatus, Verdict)> {
+    let (status, mut verdicts) =
+        conclude(cluster, found, secrets, &Refusals::default(), None, now())?;
+    Some((status, verdicts.remove(0)))
+}
+
 /// A Job of that component; `end` is its condition and the time of that.
 fn job(name: &str, component: &str, end: Option<(&str, &str)>) -> Object {
     let conditions: Vec<Value> = end
@@ -77,9 +97,13 @@ fn jobs_are_as_they_were_approved_and_meet_the_restricted_profile() {
     let mut text = String::new();
     for cluster in [cluster("full"), backed_up(), restored()] {
         let restore = cluster.spec.restore_from.as_ref();
-        let restore = restore.map(|restore| objects::restore(&cluster, restore, "c1"));
+        let restore =
+            restore.map(|restore| objects::restore(&cluster, restore, "c1").expect("valid"));
         let made = [
-            objects::schedule(&cluster),
+            cluster.spec.backup.as_ref().map(|_| cron_job(&cluster).0),
+            cluster.spec.backup.as_ref().and_then(|it| {
+                objects::verification(&cluster, it, &it.verify.as_ref()?.schedule, "c1").ok()
+            }),
             objects::claim(&cluster),
             restore,
         ];
@@ -118,60 +142,11 @@ fn jobs_get_no_fixed_user_on_a_platform_that_assigns_users() {
     for assigns in [false, true] {
         let mut cluster = backed_up();
         cluster.settings.assigns_users = assigns;
-        let made = objects::schedule(&cluster).expect("a schedule").to_string();
+        let made = cron_job(&cluster).0.to_string();
         for id in ["\"runAsUser\"", "\"runAsGroup\"", "\"fsGroup\""] {
             assert_eq!(made.contains(id), !assigns, "{id}");
         }
     }
-}
-
-#[test]
-fn the_last_backup_is_reported_with_the_words_of_its_failure() {
-    let cluster = backed_up();
-    let good = job("a", BACKUP, Some(("Complete", "2026-12-20T03:00:09Z")));
-    let bad = job("b", BACKUP, Some(("Failed", "2026-12-21T03:04:00Z")));
-    let other = job("r", RESTORE, Some(("Failed", "2026-12-21T09:00:00Z")));
-    let said = "writing the backup: 1.0 MiB (1 s)\nError: https://s3.example.test: there is no bucket b\nFix: create it\n";
-    let table: [(&[&Object], Option<bool>, &str, &str); 4] = [
-        (&[&other], None, "NotYet", "no backup yet"),
-        (
-            &[&good],
-            Some(true),
-            "BackedUp",
-            "finished at 2026-12-20T03:00:09Z: /b/x; warning: w",
-        ),
-        (
-            &[&bad, &good],
-            Some(false),
-            "BackupFailed",
-            "no bucket b Fix: create it; the last successful",
-        ),
-        (
-            &[&bad],
-            Some(false),
-            "BackupFailed",
-            "failed: Error: https://s3.example.test: there is no bucket b Fix: create it; there is no backup yet",
-        ),
-    ];
-    for (jobs, holds, reason, message) in table {
-        let found = BackupJobs {
-            jobs: jobs.iter().map(|job| (*job).clone()).collect(),
-            pods: vec![ended("a", "/b/x; warning: w\n"), ended("b", said)],
-            ..BackupJobs::default()
-        };
-        let (status, told) =
-            conclude(&cluster, &found, &passphrase(), None, now()).expect("it is asked for");
-        assert_eq!((told.holds, &*told.reason), (holds, reason));
-        assert!(told.message.contains(message), "{}", told.message);
-        let result = status.last_result.as_deref();
-        assert_eq!(result == Some("Failed"), holds == Some(false));
-    }
-    let none = BackupJobs::default();
-    let (_, told) = conclude(&cluster, &none, &Secrets::default(), None, now()).expect("asked for");
-    assert_eq!(told.reason, "SecretMissing");
-    let message = "spec.backup.passphraseRef: Secret backup-passphrase does not exist: create it";
-    assert_eq!(told.message, message);
-    assert!(conclude(&restored(), &none, &passphrase(), None, now()).is_none());
 }
 
 /// An empty first member of a cluster that was never started.
@@ -197,7 +172,8 @@ fn a_new_cluster_waits_for_its_backup_and_never_begins_empty() {
         .restore_from
         .as_ref()
         .expect("as in the example");
-    let name = objects::restore(&cluster, restore, "c1")["metadata"]["name"].clone();
+    let name =
+        objects::restore(&cluster, restore, "c1").expect("valid")["metadata"]["name"].clone();
     let name = name.as_str().expect("a name");
     let of = |jobs: Vec<Object>, secrets: &Secrets, record: Record| {
         let pods = vec![ended(name, "Error: this is no backup\nFix: take another\n")];

@@ -87,7 +87,7 @@ pub(super) fn merge_pod(cluster: &Cluster, template: Value) -> anyhow::Result<Va
 ///
 /// # Errors
 /// An addition is refused. The message names the field and the reason.
-pub(super) fn merge_other(
+pub(crate) fn merge_other(
     mut template: Value,
     given: Option<&PodTemplate>,
     at: &str,
@@ -158,7 +158,7 @@ fn check_kept(given: &Value, at: &str, lists: [&str; 2]) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// The operator or Kubernetes relies on one of them.
-pub(super) fn merge_metadata(
+pub(crate) fn merge_metadata(
     metadata: &mut Value,
     given: Option<&TemplateMetadata>,
     at: &str,

@@ -6,7 +6,13 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CaRef, PostgresqlSpec, SecretKeyRef, SecretRef, XmppClusterSpec};
+use super::{
+    CaRef, PodTemplate, PostgresqlSpec, ResourcesSpec, SecretKeyRef, SecretRef, TemplateMetadata,
+    XmppClusterSpec,
+};
+
+const CRON: &str =
+    r"^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+( +[^\s=]+){4})$";
 
 /// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always encrypted, either
 /// with the public keys in `recipients` or with a passphrase.
@@ -19,12 +25,7 @@ use super::{CaRef, PostgresqlSpec, SecretKeyRef, SecretRef, XmppClusterSpec};
 pub struct BackupSpec {
     /// Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For example, `0 3 *
     /// * *` runs daily at 03:00.
-    #[schemars(
-        length(min = 1, max = 100),
-        regex(
-            pattern = r"^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+( +[^\s=]+){4})$"
-        )
-    )]
+    #[schemars(length(min = 1, max = 100), regex(pattern = CRON))]
     pub schedule: String,
     /// Time zone of the schedule, such as `Europe/Oslo`. Default `Etc/UTC`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,6 +64,43 @@ pub struct BackupSpec {
     /// The S3 bucket in which backups are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
+    /// Minutes after which a running backup or verification is stopped, if the next one is due. Default 720.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 43_200))]
+    pub timeout_minutes: Option<i32>,
+    /// Regularly reads the newest backup and all files that it needs. The condition `BackupsVerified` has the result.
+    /// Disabled by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<VerifySpec>,
+}
+
+/// Scheduled verification of the newest backup.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct VerifySpec {
+    /// Verification schedule in cron format, in the time zone of the backups.
+    #[schemars(length(min = 1, max = 100), regex(pattern = CRON))]
+    pub schedule: String,
+    /// A Secret with the private key of one of the `recipients`, to test decryption too. Without it, only the checksums
+    /// are verified. Not used with `passphraseRef`, because those backups are always decrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity_ref: Option<SecretKeyRef>,
+}
+
+/// Customizations of all Jobs.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct JobTemplate {
+    /// Labels and annotations of the CronJobs, the Jobs and their pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<TemplateMetadata>,
+    /// CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi` and to the CPU limit of
+    /// the members. A passphrase needs 256 MiB of memory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resources: Option<ResourcesSpec>,
+    /// Further customizations of the pods, merged like `spec.podTemplate`. The container is named `xmpp`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_template: Option<PodTemplate>,
 }
 
 /// A backup volume. Set `claimName` to use an existing volume, or `size` to create one.
@@ -192,7 +230,8 @@ impl XmppClusterSpec {
     pub(super) fn given_for_backups(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
         let backup = self.backup.iter().flat_map(BackupSpec::named);
         let restore = self.restore_from.iter().flat_map(RestoreSpec::named);
-        let named = backup.chain(restore);
+        let identity = self.backup.iter().filter_map(BackupSpec::identity);
+        let named = backup.chain(identity).chain(restore);
         named.filter_map(move |named| (named.kind == wanted).then_some(named.name))
     }
 
@@ -229,6 +268,15 @@ impl<'a> Named<'a> {
 }
 
 impl BackupSpec {
+    /// The private key with which backups are verified.
+    #[must_use]
+    pub fn identity(&self) -> Option<Named<'_>> {
+        let given = self.verify.as_ref()?.identity_ref.as_ref()?;
+        self.passphrase_ref
+            .is_none()
+            .then(|| Named::secret("backup.verify.identityRef", given))
+    }
+
     /// Everything that the spec names for it.
     pub fn named(&self) -> impl Iterator<Item = Named<'_>> {
         let passphrase = self.passphrase_ref.iter();

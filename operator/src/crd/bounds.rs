@@ -13,10 +13,10 @@ use super::BridgeSpec;
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ResourcesSpec {
-    /// CPU and memory that are reserved for a member.
+    /// CPU and memory that are reserved for the container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<Quantities>,
-    /// Maximum CPU and memory that a member may use.
+    /// Maximum CPU and memory that the container may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<Quantities>,
 }

@@ -108,6 +108,12 @@ pub struct BackupStatus {
     /// Completion time of the last successful backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_success_time: Option<String>,
+    /// Time by which the next backup must succeed. After that, `BackupsReady` is false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deadline: Option<String>,
+    /// Completion time of the last successful verification.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_verified_time: Option<String>,
 }
 
 /// Status of Jitsi Meet.

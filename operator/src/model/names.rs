@@ -223,6 +223,12 @@ impl Names {
         format!("{}-backup", self.cluster)
     }
 
+    /// The CronJob that verifies backups.
+    #[must_use]
+    pub fn verify(&self) -> String {
+        format!("{}-verify", self.cluster)
+    }
+
     /// The claim that the operator creates for backups, if the resource names none.
     #[must_use]
     pub fn backups_claim(&self) -> String {

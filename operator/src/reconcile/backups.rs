@@ -1,55 +1,100 @@
-//! The step *reconcile*, for backups: the CronJob that makes them, the claim for them, and Jobs that are no longer needed or cannot start.
+//! The step *reconcile*, for backups: their CronJobs, the claim for them, and Jobs that are no longer needed or are stuck.
 //!
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the reconciliation.
 
+use serde_json::Value;
+
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::ApiError;
-use crate::backup::{conclude, objects, restoring, unstarted};
+use crate::backup::objects::{self, BACKUP, VERIFY};
+use crate::backup::stuck::{Remedy, remedy};
+use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
+use crate::build::metadata::decorate;
 use crate::crd::status::BackupStatus;
 use crate::model::Plan;
 use crate::report::BackupFindings;
 
-/// Why the API server did not take an object: a reason in one word, and a message.
-pub(super) type Refusal = (&'static str, String);
-
 impl Reconciler {
-    /// *Writes.* Brings the objects for backups in line with the spec. Returns what the API server refused.
-    pub(super) async fn reconcile_backups(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<Refusal>> {
+    /// *Writes.* Brings the objects for backups in line with the spec. Returns what was refused.
+    pub(super) async fn reconcile_backups(&self, ctx: &ReconcileContext<'_>) -> Result<Refusals> {
+        let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
+        let mut refused = self.end_jobs(ctx).await?;
+        if let Some(mut claim) = objects::claim(cluster).filter(|_| found.claim.is_none()) {
+            decorate(cluster, [&mut claim]);
+            refused = refused.or(refusal(self.access.create(&claim).await)?);
+        }
+
+        let backup = cluster.spec.backup.as_ref();
+        let schedule = backup.map(|it| objects::schedule(cluster, it));
+        // Before the first backup, a verification would fail.
+        let has_backup = previous(ctx).is_some_and(|it| it.last_success_time.is_some());
+        let verification = backup
+            .filter(|_| has_backup || found.cron_job(VERIFY).is_some())
+            .and_then(|it| {
+                let (verify, id) = (it.verify.as_ref()?, ctx.view.record.id()?);
+                Some(objects::verification(cluster, it, &verify.schedule, id))
+            });
+
+        Ok(Refusals {
+            backup: refused.or(self.write_cron_job(ctx, BACKUP, schedule).await?),
+            verify: self.write_cron_job(ctx, VERIFY, verification).await?,
+        })
+    }
+
+    /// Ends the Jobs that are outdated or stuck.
+    async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
         let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
         let namespace = &cluster.names.namespace;
-        for job in restoring::outdated(cluster, found, &ctx.view.record) {
-            self.access
-                .delete("Job", namespace, job.name(), job.uid())
-                .await?;
-        }
+        let outdated = restoring::outdated(cluster, found, &ctx.view.record);
+
         let mut refused = None;
         for job in &found.jobs {
-            if let Some(patch) = unstarted(job, &found.pods, ctx.now) {
-                let patched = self
-                    .access
-                    .patch(("Job", namespace, job.name()), job.uid(), patch)
-                    .await;
-                refused = refused.or(refusal(patched)?);
+            let (name, uid) = (job.name(), job.uid());
+            let remedy = match outdated.iter().any(|it| it.name() == name) {
+                true => Some(Remedy::Delete),
+                false => remedy(cluster, job, found, ctx.now),
+            };
+            match remedy {
+                Some(Remedy::Patch(patch)) => {
+                    let patched = self
+                        .access
+                        .patch(("Job", namespace, name), uid, patch)
+                        .await;
+                    refused = refused.or(refusal(patched)?);
+                }
+                Some(Remedy::Delete) => self.access.delete("Job", namespace, name, uid).await?,
+                None => {}
             }
         }
-        let Some(schedule) = objects::schedule(cluster) else {
-            if let Some(old) = &found.schedule {
+        Ok(refused)
+    }
+
+    /// Applies or deletes a CronJob. After a mistake in the spec, the previous one keeps running.
+    async fn write_cron_job(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        component: &str,
+        wanted: Option<anyhow::Result<Value>>,
+    ) -> Result<Option<Refusal>> {
+        match (wanted, ctx.backup_jobs.cron_job(component)) {
+            (Some(Ok(wanted)), old) => {
+                Ok(refusal(self.access.apply(&wanted, old).await.map(drop))?)
+            }
+            (Some(Err(error)), _) => Ok(Some(("InvalidSpec", format!("{error:#}")))),
+            (None, Some(old)) => {
+                let namespace = &ctx.cluster.names.namespace;
                 self.access
                     .delete("CronJob", namespace, old.name(), old.uid())
                     .await?;
+                Ok(None)
             }
-            return Ok(None);
-        };
-        let claim = objects::claim(cluster).filter(|_| found.claim.is_none());
-        if let Some(claim) = claim {
-            refused = refused.or(refusal(self.access.create(&claim).await)?);
+            (None, None) => Ok(None),
         }
-        let applied = self.access.apply(&schedule, found.schedule.as_ref()).await;
-        Ok(refused.or(refusal(applied.map(drop))?))
     }
+}
+
+fn previous<'a>(ctx: &ReconcileContext<'a>) -> Option<&'a BackupStatus> {
+    ctx.resource.status.as_ref()?.backup.as_ref()
 }
 
 /// The refusal in the answer to a write. Any other error ends the reconciliation.
@@ -74,7 +119,7 @@ pub(super) fn is_restored(ctx: &ReconcileContext<'_>) -> bool {
 pub(super) fn backup_findings(
     ctx: &ReconcileContext<'_>,
     plan: &Plan,
-    refused: Option<&Refusal>,
+    refused: &Refusals,
 ) -> BackupFindings {
     let cluster = ctx.cluster;
     let backup = conclude(
@@ -82,6 +127,7 @@ pub(super) fn backup_findings(
         &ctx.backup_jobs,
         &ctx.observed.secrets,
         refused,
+        previous(ctx),
         ctx.now,
     );
     let (last, told) = backup.unzip();
@@ -96,7 +142,8 @@ pub(super) fn backup_findings(
         &plan.why,
     );
     BackupFindings {
+        may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),
         last: last.filter(|last| *last != BackupStatus::default()),
-        told: told.into_iter().chain(restored).collect(),
+        told: told.into_iter().flatten().chain(restored).collect(),
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn conclude<'a>(
 ) -> Findings<'a> {
     let (cluster, secrets, now) = (ctx.cluster, &ctx.observed.secrets, ctx.now);
     let cas = ctx.observed.cas(cluster);
-    let mut backup_findings = backups::backup_findings(ctx, plan, done.backups.as_ref());
+    let mut backup_findings = backups::backup_findings(ctx, plan, &done.backups);
     backup_findings.told.extend(erasure::condition(ctx, &done));
     // `Ready` names the first fault, and limits that do not fit may be the cause of the others.
     let mut settings = done.settings.conditions;

@@ -83,6 +83,7 @@ impl Reconciler {
         cluster: &Cluster,
         status: &XmppClusterStatus,
     ) -> Result<bool> {
+        self.metrics.backups.observe(cluster, status);
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }

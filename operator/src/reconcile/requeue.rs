@@ -22,6 +22,7 @@ pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Re
         Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
         Step::Wait(Waiting::Paused) => Requeue::Rest,
         Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,
+        Step::Rest if found.backup_findings.may_change => Requeue::Later,
         // Nobody tells of an open window, or of the end of another cluster's update.
         Step::Rest if found.waits_for_time() => Requeue::Slowly,
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,

@@ -99,7 +99,9 @@ impl Reconciler {
                 let Some((restore, id)) = restore.zip(ctx.view.record.id()) else {
                     return Ok(Taken::No);
                 };
-                let job = objects::restore(ctx.cluster, restore, id);
+                let Ok(job) = objects::restore(ctx.cluster, restore, id) else {
+                    return Ok(Taken::No);
+                };
                 self.access.create(&job).await?;
             }
             Step::Recover { pod } => {

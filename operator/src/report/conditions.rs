@@ -31,8 +31,9 @@ const KEPT: [&str; 10] = [
 ];
 
 /// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: [&str; 8] = [
+const ON_REQUEST: &[&str] = &[
     "BackupsReady",
+    "BackupsVerified",
     "ErasurePending",
     "Isolated",
     "JitsiConnected",

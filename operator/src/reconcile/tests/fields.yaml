@@ -407,8 +407,28 @@ groups:
       passphraseRef.key: a
       volume.claimName: second
   - at: {backup: {}}
-    given: {schedule: "0 3 * * *", recipients: [age1first], s3: {bucket: first}}
-    rows: {recipients: [age1second], s3.env: {AWS_ALLOW_HTTP: "true"}}
+    given: {schedule: "0 3 * * *", recipients: [age17xdruqz9wv9ard72998f3gncda5d4gf2hhslgppgk5ud7k05f5uqzgqhdj], s3: {bucket: first}}
+    rows: {recipients: [age1qpx8r5vp3nx3sct0z8y749f4ruwjsyugtrueygaj9uxzgf4cvgqsan9t7d], s3.env: {AWS_ALLOW_HTTP: "true"}}
+  - at: {backup: {}}
+    given: {schedule: "0 3 * * *", passphraseRef: {name: one}, volume: {claimName: first}}
+    onlyTiming: true
+    rows: {timeoutMinutes: 5}
+  # These take effect after the first backup.
+  - at: {backup: {}}
+    given: {schedule: "0 3 * * *", passphraseRef: {name: one}, volume: {claimName: first}, verify: {schedule: "@daily", identityRef: {name: one}}}
+    says: [BackupsVerified, NotYet]
+    rows: {verify.schedule: "@weekly", verify.identityRef.name: two, verify.identityRef.key: a}
+  - at: {jobTemplate: {backup: {schedule: "0 3 * * *", passphraseRef: {name: one}, volume: {claimName: first}}}}
+    rows:
+      metadata.labels: {team: chat}
+      metadata.annotations: {team: chat}
+      resources.requests.cpu: 200m
+      resources.requests.memory: 128Mi
+      resources.limits.cpu: "2"
+      resources.limits.memory: 2Gi
+      podTemplate.metadata.labels: {team: chat}
+      podTemplate.metadata.annotations: {team: chat}
+      podTemplate.spec: {priorityClassName: low}
   # The API server of the test lists this claim among those of the members, so it has their size.
   - at: {backup.volume: *backup}
     given: {size: 1Gi}

@@ -1,0 +1,144 @@
+//! Applies `spec.jobTemplate` to the pod of a Job, after what it inherits from the members. Pure.
+
+use anyhow::bail;
+use k8s_openapi::api::core::v1::ResourceRequirements;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use serde_json::Value;
+
+use super::pod::CONTAINER;
+use crate::build::{merge_metadata, merge_other};
+use crate::crd::XmppClusterSpec;
+use crate::model::quantity;
+
+const POD_FIELD: &str = "spec.jobTemplate.podTemplate";
+
+/// Fields of `podTemplate.spec` that concern all pods of the cluster, not only its members.
+const SHARED: [&str; 5] = [
+    "imagePullSecrets",
+    "nodeSelector",
+    "priorityClassName",
+    "serviceAccountName",
+    "tolerations",
+];
+
+/// Adds the owner's labels and annotations to the metadata of a CronJob, Job or pod.
+pub(super) fn add_metadata(spec: &XmppClusterSpec, metadata: &mut Value) -> anyhow::Result<()> {
+    let given = spec
+        .job_template
+        .as_ref()
+        .and_then(|it| it.metadata.as_ref());
+    merge_metadata(metadata, given, "spec.jobTemplate")
+}
+
+/// The template of a pod with all additions.
+pub(super) fn customized(spec: &XmppClusterSpec, mut pod: Value) -> anyhow::Result<Value> {
+    let members = spec.pod_template.clone().unwrap_or_default();
+    for field in SHARED {
+        if let Some(value) = members.spec.as_ref().and_then(|it| it.get(field)) {
+            pod["spec"][field] = value.clone();
+        }
+    }
+
+    let given = spec.job_template.clone().unwrap_or_default();
+    let mut merged = merge_other(pod.clone(), given.pod_template.as_ref(), POD_FIELD)?;
+    check(&pod["spec"], &merged["spec"])?;
+
+    // Other metadata of the members could make a Service select the pod, or add a sidecar.
+    let mut inherited = members.metadata.unwrap_or_default();
+    inherited
+        .labels
+        .retain(|key, value| declines_sidecar(key, value));
+    inherited
+        .annotations
+        .retain(|key, value| declines_sidecar(key, value));
+
+    // The more specific value wins.
+    for metadata in [given.metadata.unwrap_or_default(), inherited] {
+        for (field, entries) in [
+            ("labels", metadata.labels),
+            ("annotations", metadata.annotations),
+        ] {
+            for (key, value) in entries {
+                let entry = &mut merged["metadata"][field][key];
+                if entry.is_null() {
+                    *entry = value.into();
+                }
+            }
+        }
+    }
+    Ok(merged)
+}
+
+/// The resources of the container. A default gives way, so that no request exceeds its limit.
+pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
+    let given = spec
+        .job_template
+        .as_ref()
+        .and_then(|it| it.resources.clone())
+        .unwrap_or_default();
+    let (requests, limits) = (
+        given.requests.unwrap_or_default(),
+        given.limits.unwrap_or_default(),
+    );
+    // A quota that requires a CPU limit of the members requires one of every pod.
+    let members = spec
+        .resources
+        .as_ref()
+        .and_then(|it| it.limits.as_ref()?.cpu.as_deref());
+
+    let mut resources = ResourceRequirements::default();
+    for (name, request, limit, default_request, default_limit) in [
+        ("cpu", requests.cpu, limits.cpu, "100m", members),
+        // A passphrase takes 256 MiB for a moment.
+        (
+            "memory",
+            requests.memory,
+            limits.memory,
+            "64Mi",
+            Some("1Gi"),
+        ),
+    ] {
+        let (request, limit) = (request.as_deref(), limit.as_deref());
+        let raised = default_limit.map(|default| {
+            request
+                .filter(|it| quantity(it) > quantity(default))
+                .unwrap_or(default)
+        });
+        let limit = limit.or(raised);
+        let lowered = limit.filter(|it| quantity(it) < quantity(default_request));
+        let request = request.or(lowered).unwrap_or(default_request);
+
+        let entry = |value: &str| (name.to_owned(), Quantity(value.to_owned()));
+        resources
+            .requests
+            .get_or_insert_default()
+            .extend([entry(request)]);
+        resources
+            .limits
+            .get_or_insert_default()
+            .extend(limit.map(entry));
+    }
+    resources
+}
+
+/// Such as `sidecar.istio.io/inject: "false"` or `linkerd.io/inject: disabled`.
+fn declines_sidecar(key: &str, value: &str) -> bool {
+    key.contains("inject") && matches!(value, "false" | "disabled")
+}
+
+/// Refuses changes after which a Job could succeed without doing its work, or never fail.
+fn check(ours: &Value, merged: &Value) -> anyhow::Result<()> {
+    if merged["restartPolicy"] != ours["restartPolicy"] {
+        bail!("{POD_FIELD}.spec.restartPolicy: managed by the operator: remove it");
+    }
+
+    let (ours, merged) = (&ours["containers"][0], &merged["containers"][0]);
+    for field in ["command", "args"] {
+        if merged[field] != ours[field] {
+            bail!(
+                "{POD_FIELD}.spec.containers[{CONTAINER}].{field}: managed by the operator: remove it"
+            );
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,127 @@
+//! The metrics of backups: one series for each cluster with `spec.backup`, taken from its status.
+//!
+//! An alert compares the deadline with the time, so it fires even if reconciliations fail.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use jiff::Timestamp;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::gauge::ConstGauge;
+
+use crate::crd::XmppClusterStatus;
+use crate::model::cluster::Cluster;
+
+/// The series, by the namespace and name of their cluster.
+#[derive(Clone, Debug, Default)]
+pub struct BackupMetrics(Arc<Mutex<BTreeMap<(String, String), Series>>>);
+
+#[derive(Debug)]
+struct Series {
+    uid: String,
+    values: [Option<i64>; GAUGES.len()],
+}
+
+type Value = fn(&XmppClusterStatus) -> Option<i64>;
+
+const GAUGES: [(&str, &str, Value); 4] = [
+    (
+        "backup_last_success_timestamp_seconds",
+        "Unix time of the last successful backup.",
+        |it| seconds(it.backup.as_ref()?.last_success_time.as_ref()?),
+    ),
+    (
+        "backup_deadline_timestamp_seconds",
+        "Unix time by which the next backup must succeed.",
+        |it| seconds(it.backup.as_ref()?.deadline.as_ref()?),
+    ),
+    (
+        "backup_failing",
+        "1 while the condition BackupsReady is false.",
+        |it| is_false(it, "BackupsReady"),
+    ),
+    (
+        "backup_verification_failing",
+        "1 while the condition BackupsVerified is false.",
+        |it| is_false(it, "BackupsVerified"),
+    ),
+];
+
+impl BackupMetrics {
+    /// Sets the series of a cluster.
+    pub fn observe(&self, cluster: &Cluster, status: &XmppClusterStatus) {
+        let key = (
+            cluster.names.namespace.clone(),
+            cluster.names.cluster.clone(),
+        );
+        let series = Series {
+            uid: cluster.uid.clone(),
+            values: GAUGES.map(|(.., value)| value(status)),
+        };
+        self.lock().insert(key, series);
+    }
+
+    /// Forgets the clusters of a namespace, or of all, except those with these unique ids.
+    pub fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
+        self.lock().retain(|key, series| {
+            namespace.is_some_and(|it| it != key.0) || uids.contains(&series.uid)
+        });
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, String), Series>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Collector for BackupMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let clusters = self.lock();
+        for (index, (name, help, _)) in GAUGES.into_iter().enumerate() {
+            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+            for ((namespace, cluster), series) in clusters.iter() {
+                // Prometheus sets `namespace` to that of the operator.
+                let labels = [
+                    ("xmpp_namespace", namespace.as_str()),
+                    ("xmpp_cluster", cluster.as_str()),
+                ];
+                if let Some(value) = series.values[index] {
+                    ConstGauge::new(value).encode(family.encode_family(&labels)?)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn seconds(time: &str) -> Option<i64> {
+    time.parse().ok().map(Timestamp::as_second)
+}
+
+fn is_false(status: &XmppClusterStatus, kind: &str) -> Option<i64> {
+    let condition = status.conditions.iter().find(|it| it.type_ == kind)?;
+    Some((condition.status == "False").into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::build::tests::cluster;
+    use crate::metrics::Metrics;
+
+    #[test]
+    fn a_cluster_has_its_series_until_it_is_deleted() {
+        let metrics = Metrics::default();
+        let mut status = XmppClusterStatus::default();
+        status.backup.get_or_insert_default().deadline = Some("1970-01-01T00:01:00Z".to_owned());
+        metrics.backups.observe(&cluster("small"), &status);
+
+        let line = r#"xmpp_operator_backup_deadline_timestamp_seconds{xmpp_namespace="calls",xmpp_cluster="xmpp"} 60"#;
+        for (emptied, is_left) in [("other", true), ("calls", false)] {
+            metrics.backups.keep_only(Some(emptied), &BTreeSet::new());
+            assert_eq!(metrics.text().contains(line), is_left, "{}", metrics.text());
+        }
+    }
+}
