@@ -18,7 +18,7 @@ use xmpp_node_client::text::loss;
 
 pub use self::address::ExternalAddress;
 pub(crate) use self::address::network;
-pub use self::condition::Verdict;
+pub use self::condition::{Verdict, is_problem};
 pub use self::failures::Failures;
 pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};

@@ -1,4 +1,6 @@
-//! What a step reports for one condition of the status.
+//! What a step reports for one condition of the status, and which conditions are problems.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 /// A condition without its transition time and generation, which the report adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,7 +20,7 @@ pub struct Verdict {
 pub fn is_problem(condition: &Condition) -> bool {
     let bad = match condition.type_.as_str() {
         "Progressing" | "UpdateAvailable" => return false,
-        "Conflict" | "Degraded" | "ErasurePending" | "Isolated" => "True",
+        "Conflict" | "Degraded" | "ErasurePending" => "True",
         _ => "False",
     };
 

@@ -2,6 +2,8 @@
 //!
 //! [`xmpp_doctor`] finds the faults that members report, and words their fixes for Kubernetes.
 
+mod conditions;
+
 use std::collections::BTreeMap;
 
 use xmpp_doctor::{Platform, Severity};
@@ -21,7 +23,9 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     let told: Vec<Finding> = found.iter().cloned().chain(not_seen(picture)).collect();
     let answer = Answer::of(output, &told, || render(picture, &found));
     Answer {
-        found: !found.is_empty(),
+        found: found
+            .iter()
+            .any(|it| !conditions::NOTICES.contains(&it.code.as_str())),
         ..answer
     }
 }
@@ -47,7 +51,7 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     };
     let now = u64::try_from(picture.now.as_millisecond()).unwrap_or_default();
     let now = Timestamp::from_unix_ms(now);
-    let mut found: Vec<Finding> = conditions(picture).collect();
+    let mut found: Vec<Finding> = conditions::findings(picture);
     found.extend(pods(view));
     let nodes = view.pods.iter().filter_map(|pod| pod.node.as_ref());
     let generated = picture.cluster.spec.tls_secret().is_none();
@@ -65,6 +69,7 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     };
     let of_nodes = of_nodes.filter(|it| it.code != "member_not_ready" || !answered(&it.object));
     found.extend(of_nodes);
+    conditions::add_summaries(picture, &mut found);
     merged(found)
 }
 
@@ -83,115 +88,6 @@ fn is_renewed(finding: &Finding, node: &NodeStatus, generated: bool, now: Timest
 
 /// The operator renews a certificate ten days before its end. If one has less than nine days left, the renewal has failed.
 const LATE_MS: u64 = 9 * 86_400_000;
-
-fn conditions(picture: &Picture) -> impl Iterator<Item = Finding> {
-    let name = picture.cluster.names.cluster.clone();
-    let all = picture
-        .resource
-        .status
-        .iter()
-        .flat_map(|one| &one.conditions);
-    let object = format!("XmppCluster {name}");
-    let unhandled = picture.resource.status.is_none().then(|| Finding {
-        code: "not_handled".to_owned(),
-        severity: Severity::Fault,
-        what: "no operator has processed this resource yet".to_owned(),
-        object: object.clone(),
-        evidence: Vec::new(),
-        fix: "check that the operator is running and that watchNamespaces includes this namespace"
-            .to_owned(),
-        since: None,
-    });
-    let wrong = all.filter_map(move |one| {
-        let (_, worse, severity, fix) = FIXES.iter().find(|(kind, ..)| *kind == one.type_)?;
-        // A cluster that is asleep is as its owner wants it.
-        let wrong = one.status == *worse && one.reason != "Hibernated";
-        wrong.then(|| Finding {
-            code: format!("condition_{}", snake(&one.reason)),
-            severity: *severity,
-            what: format!("{}: {}", one.reason, one.message),
-            object: object.clone(),
-            evidence: vec![format!("condition {} is {}", one.type_, one.status)],
-            fix: fix.replace("NAME", &name),
-            since: moment(&one.last_transition_time.0.to_string()),
-        })
-    });
-    unhandled.into_iter().chain(wrong)
-}
-
-const FOLLOW: &str = "fix the problem described in the message; the operator retries automatically";
-/// For each condition: the status that means a fault, its severity, and the remedy beside the one in the message.
-const FIXES: [(&str, &str, Severity, &str); 17] = [
-    (
-        "Available",
-        "False",
-        Severity::Fault,
-        "follow the advice in the message, or restore a majority of the members: `kubectl xmpp status NAME` shows which ones are missing",
-    ),
-    (
-        "CertificatesReady",
-        "False",
-        Severity::Fault,
-        "fix the object referenced by spec.tls or spec.clients.clientCA; the change takes effect immediately",
-    ),
-    (
-        "BridgesReady",
-        "False",
-        Severity::Fault,
-        "fix the bridge or its Secret; to find the Secret, run `kubectl xmpp bridge secret NAME \
-         <bridge>`",
-    ),
-    (
-        "UsersReady",
-        "False",
-        Severity::Fault,
-        "fix the usersFrom Secret; the change takes effect immediately",
-    ),
-    ("WebReady", "False", Severity::Warning, FOLLOW),
-    ("ChatReady", "False", Severity::Fault, FOLLOW),
-    ("FederationReady", "False", Severity::Fault, FOLLOW),
-    ("DomainsReady", "False", Severity::Fault, FOLLOW),
-    ("RoomServicesReady", "False", Severity::Fault, FOLLOW),
-    ("JitsiReady", "False", Severity::Fault, FOLLOW),
-    ("JitsiProxyReady", "False", Severity::Fault, FOLLOW),
-    (
-        "RouteReady",
-        "False",
-        Severity::Fault,
-        "fix spec.clients.webSocket or the Gateway",
-    ),
-    (
-        "Conflict",
-        "True",
-        Severity::Warning,
-        "stop the program named in the message from modifying the object",
-    ),
-    (
-        "VolumesReady",
-        "False",
-        Severity::Warning,
-        "fix the PersistentVolumeClaim or its StorageClass",
-    ),
-    (
-        "MembersSpread",
-        "False",
-        Severity::Warning,
-        "move a member to another Kubernetes node",
-    ),
-    (
-        "DnsPublished",
-        "False",
-        Severity::Warning,
-        "add the records in status.dns.zone to your DNS zone; to list them, run `kubectl get xmc \
-         NAME -o jsonpath='{.status.dns.zone}'`",
-    ),
-    (
-        "Reconciled",
-        "False",
-        Severity::Fault,
-        "fix the object named in the message; the operator retries automatically",
-    ),
-];
 
 fn pods(view: &View) -> impl Iterator<Item = Finding> {
     let wrong = view
@@ -233,7 +129,12 @@ fn merged(found: Vec<Finding>) -> Vec<Finding> {
         );
         match each.get_mut(&key) {
             Some(known) => {
-                let new = finding.evidence.into_iter();
+                // Two conditions can have the same reason, for example for different Secrets.
+                let is_other = finding.code.starts_with("condition_") && finding.what != known.what;
+                let new = finding
+                    .evidence
+                    .into_iter()
+                    .chain(is_other.then_some(finding.what));
                 let new: Vec<String> = new.filter(|one| !known.evidence.contains(one)).collect();
                 known.evidence.extend(new);
                 known.since = known.since.into_iter().chain(finding.since).min();

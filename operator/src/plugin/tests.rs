@@ -246,6 +246,41 @@ fn the_doctor_names_object_and_fix_and_says_by_its_code_that_it_found_something(
 }
 
 #[test]
+fn the_doctor_reports_every_condition_with_a_problem() {
+    let diagnose = |conditions: &[(&str, &str, &str)]| {
+        let mut picture = picture();
+        let all = &mut picture.resource.status.as_mut().expect("made").conditions;
+        for (kind, status, reason) in conditions {
+            let mut new = all[0].clone();
+            (new.type_, new.status) = ((*kind).to_owned(), (*status).to_owned());
+            (new.reason, new.message) = ((*reason).to_owned(), format!("about {kind}"));
+            all.push(new);
+        }
+        doctor::answer(&picture, Output::Text)
+    };
+
+    for (condition, is_found) in [
+        (("BackupsReady", "False", "BackupOverdue"), true),
+        (("BackupsReady", "Unknown", "NotYet"), false),
+        (("OfALaterRelease", "False", "Broken"), true),
+        (("Degraded", "True", "RestoreFailed"), true),
+        (("Degraded", "False", "NoTrouble"), false),
+        (("Progressing", "False", "AsDesired"), false),
+        (("Available", "False", "Hibernated"), false),
+        (("Restored", "False", "HasData"), false),
+    ] {
+        assert_eq!(diagnose(&[condition]).found, is_found, "{condition:?}");
+    }
+
+    let both =
+        diagnose(&["BackupsReady", "UsersReady"].map(|it| (it, "False", "SecretMissing"))).text;
+    assert!(
+        both.contains("about BackupsReady") && both.contains("about UsersReady"),
+        "{both}"
+    );
+}
+
+#[test]
 fn the_doctor_promises_no_data_to_a_cluster_that_has_lost_its_volumes() {
     let mut picture = picture();
     let status = picture.resource.status.as_mut().expect("made");

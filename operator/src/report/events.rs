@@ -1,40 +1,12 @@
 //! The events that report what got worse between two statuses.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-
 use super::Findings;
 use crate::api::{NewEvent, hash};
 use crate::crd::status::XmppClusterStatus;
+use crate::model::is_problem;
 
-/// Conditions with the status that means a fault. A change to it is an event. `Progressing` is not among them, as each step writes an
-/// event itself.
-const FAULTS: [(&str, &str); 25] = [
-    ("Available", "False"),
-    ("BackupsReady", "False"),
-    ("CapacityAvailable", "False"),
-    ("CertificatesReady", "False"),
-    ("ChatReady", "False"),
-    ("Conflict", "True"),
-    ("Degraded", "True"),
-    ("DnsPublished", "False"),
-    ("DomainsReady", "False"),
-    ("ErasurePending", "True"),
-    ("FederationReady", "False"),
-    ("JitsiConnected", "False"),
-    ("JitsiProxyReady", "False"),
-    ("JitsiReady", "False"),
-    ("LimitsReady", "False"),
-    ("MembersSpread", "False"),
-    ("Reconciled", "False"),
-    ("Restored", "False"),
-    ("RoomServicesReady", "False"),
-    ("RoomsReady", "False"),
-    ("RouteReady", "False"),
-    ("StoreReady", "False"),
-    ("UsersReady", "False"),
-    ("VolumesReady", "False"),
-    ("WebReady", "False"),
-];
+/// `Ready` repeats the problem of another condition, and each bridge has its own events.
+const SUMMARIES: [&str; 2] = ["BridgesReady", "Ready"];
 
 /// *Pure.* The events that are due after the status `before` was replaced by `after`.
 #[must_use]
@@ -44,15 +16,13 @@ pub fn events(
     after: &XmppClusterStatus,
 ) -> Vec<NewEvent> {
     let mut events = Vec::new();
-    for (kind, worse) in FAULTS {
-        let of = |status: &XmppClusterStatus| -> Option<Condition> {
-            let mut all = status.conditions.iter();
-            all.find(|one| one.type_ == kind).cloned()
-        };
-        let Some(new) = of(after).filter(|new| new.status == worse) else {
-            continue;
-        };
-        let old = before.and_then(of);
+    let problems = after
+        .conditions
+        .iter()
+        .filter(|it| is_problem(it) && !SUMMARIES.contains(&it.type_.as_str()));
+    for new in problems.cloned() {
+        let kind = new.type_.as_str();
+        let old = before.and_then(|it| it.conditions.iter().find(|old| old.type_ == kind).cloned());
         // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no fault.
         let young = old.is_none()
             && (kind == "Available" || kind == "DnsPublished" || new.reason == "NoProxy");
@@ -62,9 +32,7 @@ pub fn events(
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
-        // The owner wants it so, and every new member fills its store.
-        let is_usual = new.reason == "Hibernated" || new.reason == "StoreFilling";
-        if !same && !young && !is_usual {
+        if !same && !young {
             let pod = new.message.split(':').next().unwrap_or_default();
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
             // Events with one subject are merged, and keep the first note. Each list of erasures needs its own.
