@@ -31,6 +31,10 @@ watchNamespaces: []
 # that can read every Secret in the Kubernetes cluster.
 watchAllNamespaces: false
 
+# Namespaces in which the operator serves XmppBridges, or ["*"] for all. The operator can read and write all Secrets in
+# these namespaces. One that does not exist gets its Role with the next `helm upgrade`.
+bridgeNamespaces: []
+
 # DNS domain of the Kubernetes cluster, such as `cluster.local`. If it is empty, the operator detects it.
 clusterDomain: ""
 
@@ -38,13 +42,13 @@ clusterDomain: ""
 logFilter: info
 
 crds:
-  # Install the CRD with the chart. Uninstalling the chart keeps the CRD and all clusters.
+  # Install the CRDs with the chart. Uninstalling the chart keeps the CRDs and all clusters.
   create: true
 
 rbac:
   # Create Roles and RoleBindings.
   create: true
-  # Add XmppCluster permissions to the built-in ClusterRoles `view` (read) and `edit` (write).
+  # Add XmppCluster and XmppBridge permissions to the built-in ClusterRoles `view` (read) and `edit` (write).
   aggregate: true
 
 plugin:

@@ -9,6 +9,11 @@ spec:
   domain: calls.example.test
   # 1, 3, 5 or 7.
   replicas: 5
+  # Applications in these namespaces may request bridges with XmppBridge resources; see application.yaml.
+  bridgeResources:
+    allowedNamespaces: [team-a]
+    assignments:
+      - {name: alerts, namespace: team-a}
   bridges:
     # The operator creates the Secret xmpp-bridge-cb1 with the bridge's connection settings.
     - name: cb1

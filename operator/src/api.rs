@@ -18,17 +18,19 @@ use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::metrics::Metrics;
 use crate::model::names::MANAGER;
 
+mod bridges;
 mod drift;
 mod error;
 mod events;
 mod pods;
 mod rights;
 
+pub use self::bridges::BridgeCache;
 pub use self::drift::{Path, covers, difference, hash};
 pub use self::error::ApiError;
 use self::error::failed;
 pub use self::events::{NewEvent, SeenEvent, seen_event};
-pub use self::rights::{KINDS, OWN_RIGHTS, RIGHTS, Right};
+pub use self::rights::{BRIDGE_RIGHTS, KINDS, OWN_RIGHTS, RIGHTS, Right};
 pub use crate::model::quantity;
 
 /// Annotation of an object: its hash when it was applied last. It changes when a field is removed, which a comparison of the remaining
@@ -306,6 +308,7 @@ impl Access {
         debug_assert!(
             RIGHTS
                 .iter()
+                .chain(BRIDGE_RIGHTS)
                 .any(|(g, r, verbs)| *g == group && *r == resource && verbs.contains(&verb)),
             "no permission to {verb} {resource}"
         );

@@ -3,6 +3,7 @@
 //! [`objects`] returns them in the order in which they are applied: a ConfigMap comes before the pods that mount it. Secrets are built
 //! in [`crate::keyring`], since certificates need random numbers and the time.
 
+pub mod binding;
 mod browsers;
 mod config;
 mod external;

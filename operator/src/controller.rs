@@ -6,6 +6,8 @@
 
 pub mod domain;
 
+mod bridges;
+
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -27,6 +29,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
+pub use self::bridges::BridgeWatch;
 use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::keyring::jitsi_chart;
 use crate::members::Members;
@@ -79,6 +82,7 @@ pub async fn run(
     namespace: Option<&str>,
     reconciler: Reconciler,
     settings: Settings,
+    claims: &BridgeWatch,
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) {
     let ours =
@@ -159,6 +163,8 @@ pub async fn run(
         });
     tokio::select! {
         () = running => {}
+        () = claims.forward(&known, trigger.clone()) => {}
+        () = bridges::report_unreached(&context.reconciler, namespace, &known) => {}
         () = ask_members(&context, namespace, &known, trigger) => {}
     }
 }

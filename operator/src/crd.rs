@@ -8,6 +8,7 @@
 
 mod backups;
 mod bounds;
+mod bridges;
 mod browsers;
 mod chat;
 mod clients;
@@ -33,6 +34,10 @@ pub use self::backups::{
     BackupSpec, BackupVolume, ClaimRef, JobTemplate, Named, RestoreSpec, S3Spec, VerifySpec,
 };
 pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Quantities, ResourcesSpec, Size};
+pub use self::bridges::{
+    BridgeAssignment, BridgeResourcesSpec, ClusterRef, DeletionPolicy, RefusedBridge, XmppBridge,
+    XmppBridgeSpec, XmppBridgeStatus,
+};
 pub use self::browsers::{
     AnonymousSpec, GatewayRef, HttpRouteSpec, IngressSpec, RelayKind, RelaySpec, RelayTransport,
     RoomsSpec, TokenSpec, WebSocketSpec,
@@ -139,6 +144,11 @@ pub struct XmppClusterSpec {
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub bridges: Vec<BridgeSpec>,
+
+    /// Lets applications add bridges with XmppBridge resources in their own namespaces. By default, the cluster
+    /// accepts none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bridge_resources: Option<BridgeResourcesSpec>,
 
     /// The persistent volumes of the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]

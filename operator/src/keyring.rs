@@ -289,7 +289,7 @@ fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Op
 }
 
 /// Everything that a bridge needs to connect, except its secret.
-fn binding(cluster: &Cluster, bridge: &str, trust: Option<&str>) -> Data {
+pub(crate) fn binding(cluster: &Cluster, bridge: &str, trust: Option<&str>) -> Data {
     let mut data: Data = [
         ("type", "xmpp-component"),
         ("provider", "xmpp-operator"),
@@ -376,6 +376,7 @@ mod users;
 pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_fault, cas, read_ca};
+pub(crate) use self::given::readings;
 pub use self::given::{
     NOT_ISSUED, certificate_ends, certificate_fault, domain_certificate, is_other_ca, secret_name,
     wanted_secret,

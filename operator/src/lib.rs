@@ -48,10 +48,18 @@ pub mod settings;
 
 use kube::CustomResourceExt as _;
 
-/// The CRD as YAML.
+/// The CRD of `XmppCluster` as YAML.
 ///
 /// # Errors
 /// It cannot be written, which a test rules out.
 pub fn crd_yaml() -> anyhow::Result<String> {
     Ok(serde_saphyr::to_string(&crd::XmppCluster::crd())?)
+}
+
+/// The CRD of `XmppBridge` as YAML.
+///
+/// # Errors
+/// It cannot be written, which a test rules out.
+pub fn bridge_crd_yaml() -> anyhow::Result<String> {
+    Ok(serde_saphyr::to_string(&crd::XmppBridge::crd())?)
 }

@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
 use xmpp_operator::api::Access;
-use xmpp_operator::controller;
 use xmpp_operator::controller::domain::cluster_domain;
+use xmpp_operator::controller::{self, BridgeWatch};
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
@@ -35,6 +35,14 @@ struct Arguments {
         env = "XMPP_OPERATOR_NAMESPACES"
     )]
     namespaces: Vec<String>,
+    /// Comma-separated namespaces whose XmppBridges are served, or `*` for all. Default: none.
+    #[arg(
+        long,
+        value_name = "NAMESPACE",
+        value_delimiter = ',',
+        env = "XMPP_OPERATOR_BRIDGE_NAMESPACES"
+    )]
+    bridge_namespaces: Vec<String>,
     /// Namespace in which the operator runs and keeps its leader election Lease.
     #[arg(long, value_name = "NAMESPACE", env = "POD_NAMESPACE")]
     namespace: Option<String>,
@@ -159,14 +167,17 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         tracing::warn!(%error, "cannot query DNS");
         Dns::default()
     });
+    let claims = BridgeWatch::start(&client, &arguments.bridge_namespaces);
     let controllers = spaces.iter().map(|namespace| {
-        let reconciler =
+        let mut reconciler =
             Reconciler::new(access.clone(), metrics.clone(), dns.clone(), turns.clone());
+        reconciler.bridges = claims.cache.clone();
         controller::run(
             client.clone(),
             namespace.as_deref(),
             reconciler,
             settings.clone(),
+            &claims,
             stop.clone().cancelled_owned(),
         )
     });

@@ -4,8 +4,8 @@
 
 mod external;
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -19,7 +19,7 @@ use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
 use crate::model::Record;
 use crate::model::cluster::Cluster;
-use crate::model::names::CONTAINER;
+use crate::model::names::{CONTAINER, REVOKE};
 
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
 const RECENT: Duration = Duration::from_secs(900);
@@ -31,6 +31,8 @@ pub struct Observed {
     pub objects: Objects,
     /// The content of the cluster's Secrets, and of the Secrets and ConfigMaps that the resource names.
     pub secrets: Secrets,
+    /// The Secrets that the resource names, and whose owner has revoked them.
+    pub revoked: BTreeSet<String>,
     /// The members' pods.
     pub pods: Vec<KubePod>,
     /// The claims of the members' volumes.
@@ -71,6 +73,9 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
     for name in cluster.spec.given_secrets() {
         if let Entry::Vacant(place) = observed.secrets.given.entry(name) {
             let found = access.find("Secret", namespace, place.key()).await?;
+            if found.as_ref().is_some_and(is_revoked) {
+                observed.revoked.insert(place.key().clone());
+            }
             place.insert(found.as_ref().map(content));
         }
     }
@@ -251,7 +256,14 @@ impl Observed {
     }
 }
 
-fn content(secret: &Object) -> Data {
+/// Whether a Secret has the annotation [`REVOKE`]. A misspelt value must not leave a leak open.
+pub(crate) fn is_revoked(secret: &Object) -> bool {
+    let value = secret.0["metadata"]["annotations"][REVOKE].as_str();
+    value.is_some_and(|it| !it.eq_ignore_ascii_case("false"))
+}
+
+/// The keys of a Secret, decoded.
+pub(crate) fn content(secret: &Object) -> Data {
     let data = secret.0["data"].as_object().into_iter().flatten();
     let decode = |value: &serde_json::Value| STANDARD.decode(value.as_str()?).ok();
     data.filter_map(|(key, value)| Some((key.clone(), decode(value)?)))

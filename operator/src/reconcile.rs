@@ -34,7 +34,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use xmpp_node_api::status::NodeStatus;
 
-use crate::api::Access;
+use crate::api::{Access, BridgeCache};
 use crate::backup::{self, BackupJobs, recovery, restoring};
 use crate::crd::XmppCluster;
 use crate::keyring::Keyring;
@@ -106,6 +106,8 @@ pub struct Reconciler {
     pub access: Access,
     /// The operator's metrics.
     pub metrics: Metrics,
+    /// The `XmppBridge`s that the operator watches; at first none.
+    pub bridges: BridgeCache,
     dns: Dns,
     memory: Memory,
     turns: Turns,
@@ -180,6 +182,7 @@ impl Reconciler {
         Self {
             access,
             metrics,
+            bridges: BridgeCache(Vec::new()),
             dns,
             memory: Memory::new(),
             turns,
@@ -308,7 +311,8 @@ impl Reconciler {
         }
         done.note(self.correct_trust(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
-        done.bridges = self.reconcile_bridges(ctx).await?;
+        let bridges = self.reconcile_bridges(ctx, done).await;
+        done.bridges = done.note(bridges)?.unwrap_or_default();
         self.reconcile_settings(ctx, done).await?;
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;

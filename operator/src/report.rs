@@ -5,14 +5,13 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use xmpp_node_api::status::{self as node, BridgeState, NodeRole};
+use xmpp_node_api::status::NodeRole;
 
 use crate::build::zone_lines;
 use crate::crd::status::{
-    BackupStatus, BridgeStatus, DnsStatus, FederationStatus, JitsiStatus, MemberStatus, PlanStatus,
+    BackupStatus, DnsStatus, FederationStatus, JitsiStatus, MemberStatus, PlanStatus,
     XmppClusterStatus,
 };
-use crate::keyring;
 use crate::members::view::{Group, Pod, View};
 use crate::model::ExternalAddress;
 use crate::model::Verdict;
@@ -74,6 +73,8 @@ pub struct Findings<'a> {
     pub certificate_ends: Option<String>,
     /// Why the cluster cannot accept a bridge, by the bridge's name.
     pub bridge_faults: BTreeMap<String, String>,
+    /// The state of the `XmppBridge`s.
+    pub claims: claims::ClaimFindings,
     /// The state of the users.
     pub users: UsersState,
     /// Bridges that members refuse, by name.
@@ -172,7 +173,7 @@ pub enum UsersState {
 pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppClusterStatus {
     let group = found.view.group();
     let members = members(found, group.as_ref());
-    let bridges = bridges(found);
+    let bridges = bridges::all(found);
     let good = members
         .iter()
         .filter(|member| member.ready && votes(&member.role))
@@ -188,7 +189,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         selector: names.selector_text(),
         votes: format!("{good}/{}", found.cluster.spec.replicas),
         leader: group.as_ref().map(|group| group.leader.clone()),
-        registered: format!("{registered}/{}", found.cluster.spec.bridges.len()),
+        registered: format!("{registered}/{}", bridges.len()),
         cluster_id: found.view.record.id().map(str::to_owned),
         level: found
             .view
@@ -204,6 +205,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         federation: federation(found),
         members,
         bridges,
+        refused_bridges: found.claims.refused.clone(),
         dns: DnsStatus {
             srv: names.srv(),
             zone: zone_lines(found.cluster, &found.outside),
@@ -300,59 +302,8 @@ fn why_not_ready(pod: Option<&Pod>) -> Option<String> {
     }
 }
 
-fn bridges(found: &Findings<'_>) -> Vec<BridgeStatus> {
-    // Only the leader's report counts, since the other members may be behind.
-    let leader = found.view.leader();
-    let mut bridges: Vec<BridgeStatus> = found
-        .cluster
-        .spec
-        .bridges
-        .iter()
-        .map(|spec| {
-            let known =
-                leader.and_then(|node| node.bridges.iter().find(|bridge| bridge.name == spec.name));
-            let attached = known.and_then(|bridge| bridge.attached.as_ref());
-            let generation = known.and_then(|bridge| bridge.secret_generations.last());
-            BridgeStatus {
-                name: spec.name.clone(),
-                secret_name: keyring::secret_name(found.cluster, spec),
-                state: match known.map(|bridge| bridge.state) {
-                    None => "Pending",
-                    Some(BridgeState::Attached) => "Registered",
-                    Some(BridgeState::Detached) => "Detached",
-                    Some(BridgeState::Absent) => "Absent",
-                }
-                .to_owned(),
-                registered_on: attached.map(|at| at.node.clone()),
-                connections: known
-                    .filter(|bridge| bridge.shared)
-                    .and_then(|bridge| i32::try_from(attached_of(bridge)).ok()),
-                since: attached.map(|at| at.since.to_string()),
-                secret_generation: generation
-                    .and_then(|generation| i64::try_from(*generation).ok()),
-                rotating_since: found.rotating.get(&spec.name).map(ToString::to_string),
-                last_error: match found.bridge_faults.get(&spec.name) {
-                    Some(fault) => Some(fault.clone()),
-                    None => found
-                        .refused
-                        .get(&spec.name)
-                        .map(|refused| refused.message.clone()),
-                },
-            }
-        })
-        .collect();
-    bridges.sort_by(|a, b| a.name.cmp(&b.name));
-    bridges
-}
-
-/// Number of open streams of a shared bridge.
-fn attached_of(bridge: &node::BridgeStatus) -> usize {
-    let connections = bridge.connections.iter();
-    connections
-        .filter(|connection| connection.attached.is_some())
-        .count()
-}
-
+mod bridges;
+pub mod claims;
 mod conditions;
 pub mod dns;
 mod events;
@@ -360,4 +311,5 @@ pub mod refusals;
 #[cfg(test)]
 mod tests;
 
+pub use self::bridges::bridge_status;
 pub use self::events::events;

@@ -1,5 +1,5 @@
 {{- if and .Values.rbac.create .Values.rbac.aggregate .Values.crds.create }}
-# Adds XmppClusters to the ClusterRoles `view`, `edit` and `admin` of Kubernetes.
+# Adds XmppClusters and XmppBridges to the ClusterRoles `view`, `edit` and `admin` of Kubernetes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,7 +9,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
-    resources: ["xmppclusters", "xmppclusters/status"]
+    resources: ["xmppclusters", "xmppclusters/status", "xmppbridges", "xmppbridges/status"]
     verbs: ["get", "list", "watch"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,6 +22,6 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
-    resources: ["xmppclusters", "xmppclusters/scale"]
+    resources: ["xmppclusters", "xmppclusters/scale", "xmppbridges"]
     verbs: ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 {{- end }}

@@ -54,6 +54,10 @@ spec:
                   fieldPath: metadata.namespace
             - name: XMPP_OPERATOR_NAMESPACES
               value: {{ ternary "*" (include "xmpp-operator.namespaces" . | fromJsonArray | join ",") .Values.watchAllNamespaces | quote }}
+            {{- with .Values.bridgeNamespaces }}
+            - name: XMPP_OPERATOR_BRIDGE_NAMESPACES
+              value: {{ join "," . | quote }}
+            {{- end }}
             - name: XMPP_OPERATOR_LEASE
               value: {{ include "xmpp-operator.name" . | quote }}
             - name: XMPP_NODE_IMAGE

@@ -44,6 +44,14 @@ pub const RIGHTS: &[Right] = &[
     ("externaldns.k8s.io", "dnsendpoints", INTEGRATION),
 ];
 
+/// Permissions for the namespaces of `XmppBridge`s. The chart grants them only on request.
+pub const BRIDGE_RIGHTS: &[Right] = &[
+    ("xmppcluster.dev", "xmppbridges", &["list", "watch"]),
+    ("xmppcluster.dev", "xmppbridges/status", &["patch"]),
+    ("", "secrets", OWNED),
+    ("", "namespaces", &["get"]),
+];
+
 /// Permissions in the operator's own namespace.
 pub const OWN_RIGHTS: &[Right] = &[(
     "coordination.k8s.io",

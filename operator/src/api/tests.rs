@@ -7,8 +7,7 @@ use super::*;
 type Granted = BTreeSet<(String, String, String)>;
 
 /// What a Role of the template grants. Rules are plain YAML there; lines of the template language are left out.
-fn granted(role: usize) -> Granted {
-    let text = include_str!("../../../charts/xmpp-operator/templates/rbac.yaml");
+fn granted(text: &str, role: usize) -> Granted {
     let plain: Vec<&str> = text.lines().filter(|line| !line.contains("{{")).collect();
     let documents: Vec<Value> = serde_saphyr::from_multiple(&plain.join("\n")).expect("YAML");
     let roles: Vec<&Value> = documents
@@ -50,13 +49,24 @@ fn asked(rights: &[Right]) -> Granted {
 
 #[test]
 fn the_chart_grants_what_the_program_asks_for_and_no_more() {
-    assert_eq!(granted(0), asked(RIGHTS));
-    assert_eq!(granted(1), asked(OWN_RIGHTS));
+    let text = include_str!("../../../charts/xmpp-operator/templates/rbac.yaml");
+    assert_eq!(granted(text, 0), asked(RIGHTS));
+    assert_eq!(granted(text, 1), asked(OWN_RIGHTS));
+
+    let text = include_str!("../../../charts/xmpp-operator/templates/bridge-rbac.yaml");
+    assert_eq!(&granted(text, 0) | &granted(text, 1), asked(BRIDGE_RIGHTS));
 }
 
 #[test]
 fn the_crd_of_the_chart_is_the_one_of_the_program() {
     let text = include_str!("../../../charts/xmpp-operator/files/crd.yaml");
     let made = crate::crd_yaml().expect("it can be written");
+    assert_eq!(text, made, "`make fix` writes it anew");
+}
+
+#[test]
+fn the_bridge_crd_of_the_chart_is_the_one_of_the_program() {
+    let text = include_str!("../../../charts/xmpp-operator/files/bridge-crd.yaml");
+    let made = crate::bridge_crd_yaml().expect("it can be written");
     assert_eq!(text, made, "`make fix` writes it anew");
 }

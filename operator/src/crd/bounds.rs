@@ -7,8 +7,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::BridgeLimits;
 
-use super::BridgeSpec;
-
 /// CPU and memory of a member, as Kubernetes quantities.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -105,20 +103,17 @@ pub struct BridgeLimitsSpec {
     pub queue_bytes: Option<i64>,
 }
 
-impl BridgeSpec {
+impl BridgeLimitsSpec {
     /// The limits of the bridge in the form of the admin API. A value outside the CRD's bounds counts as absent.
     #[must_use]
     pub fn bounds(&self) -> BridgeLimits {
-        let Some(limits) = &self.limits else {
-            return BridgeLimits::default();
-        };
         let few = |value: Option<i64>| u32::try_from(value?).ok();
         let many = |value: Option<i64>| u64::try_from(value?).ok();
         BridgeLimits {
-            stanzas_per_second: few(limits.stanzas_per_second),
-            bytes_per_second: many(limits.bytes_per_second),
-            queue_stanzas: few(limits.queue_stanzas),
-            queue_bytes: many(limits.queue_bytes),
+            stanzas_per_second: few(self.stanzas_per_second),
+            bytes_per_second: many(self.bytes_per_second),
+            queue_stanzas: few(self.queue_stanzas),
+            queue_bytes: many(self.queue_bytes),
         }
     }
 }

@@ -28,7 +28,7 @@ pub struct XmppClusterStatus {
     /// Name of the leader's pod. Absent if there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Number of connected bridges out of all bridges in the spec, such as `2/2`.
+    /// Number of connected bridges out of all bridges, such as `2/2`.
     pub registered: String,
     /// ID of the cluster. It never changes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -61,6 +61,9 @@ pub struct XmppClusterStatus {
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub bridges: Vec<BridgeStatus>,
+    /// Up to 16 XmppBridges in allowed namespaces that did not get their names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub refused_bridges: Vec<super::RefusedBridge>,
     /// DNS records that bridges use to discover the members.
     pub dns: DnsStatus,
 }
@@ -73,14 +76,20 @@ impl XmppClusterStatus {
     }
 }
 
-/// The status of a resource that no operator has observed yet, so that `kubectl get` tells why nothing happens.
 fn not_served() -> serde_json::Value {
+    unobserved(
+        "no operator has observed this resource: check that the operator is running and that its Helm value \
+         watchNamespaces includes this namespace",
+    )
+}
+
+/// The status of a resource that no operator has observed yet, so that `kubectl get` tells why nothing happens.
+pub(super) fn unobserved(message: &str) -> serde_json::Value {
     serde_json::json!({ "conditions": [{
         "type": "Ready",
         "status": "Unknown",
         "reason": NOT_SERVED,
-        "message": "no operator has observed this resource: check that the operator is running and that its Helm value \
-         watchNamespaces includes this namespace",
+        "message": message,
         "lastTransitionTime": "1970-01-01T00:00:00Z",
     }] })
 }
@@ -177,6 +186,9 @@ pub struct MemberStatus {
 pub struct BridgeStatus {
     /// Name of the bridge.
     pub name: String,
+    /// Namespace of the bridge's XmppBridge and Secret. Absent for a bridge in `spec.bridges`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
     /// Name of the Secret that contains the bridge's shared secret.
     pub secret_name: String,
     /// `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
@@ -218,7 +230,7 @@ pub struct DnsStatus {
 }
 
 /// The schema of a condition. Kubernetes documents it, but its Rust type has none.
-fn conditions(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+pub(super) fn conditions(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "array",
         "description": "The conditions of the cluster.",

@@ -252,6 +252,11 @@ pub fn wanted_secret(
     let Some(data) = data else {
         return Err(format!("{at} does not exist: create it with the key {key}"));
     };
+    readings(&at, data, key)
+}
+
+/// The readings of a bridge's secret, the preferred one first. `at` names the Secret in messages.
+pub(crate) fn readings(at: &str, data: &Data, key: &str) -> Result<Vec<String>, String> {
     let Some(value) = data.get(key) else {
         return Err(format!("{at}: has no key {key}"));
     };

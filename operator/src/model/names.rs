@@ -1,4 +1,6 @@
 //! Names, labels, annotations and ports of everything that belongs to one cluster. No other module builds a name.
+//!
+//! Length: it lists all names in one place, so that a collision is easy to see.
 
 use std::collections::BTreeMap;
 
@@ -84,12 +86,22 @@ pub const BACKUP: &str = "xmpp-backup";
 const PROXY: &str = "xmpp-jitsi-proxy";
 /// Label of a Secret: the name of the bridge that reads it.
 pub const BRIDGE: &str = "xmppcluster.dev/bridge";
+/// Label of a Secret: the name of the `XmppBridge` in the same namespace that may use it.
+pub const XMPP_BRIDGE: &str = "xmppcluster.dev/xmpp-bridge";
+/// Annotation of a bridge's generated Secret: `true` asks the operator to discard the secret at once.
+pub const REVOKE: &str = "xmppcluster.dev/revoke";
 /// Largest number of members in a cluster.
 ///
 /// The operator writes certificates and configuration files for all seven from the beginning, whatever `spec.replicas` is.
 /// The kubelet takes up to a minute to refresh a mounted Secret or ConfigMap, so a file that were written only when a member is
 /// added would be missing when its pod starts.
 pub const MOST_MEMBERS: i32 = 7;
+
+/// The Secret of an `XmppBridge`.
+#[must_use]
+pub fn binding(bridge: &str) -> String {
+    format!("{bridge}-xmpp-bridge")
+}
 
 /// Names of one cluster's objects.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,13 +1,15 @@
 //! `kubectl xmpp bridge secret`: names a bridge's Secret and its key, and shows how a pod mounts it. The secret itself is read and shown
-//! only with `--reveal`.
+//! only with `--reveal`. Also the doctor's findings about `XmppBridge`s.
 
 use clap::Subcommand;
 use serde::Serialize;
+use xmpp_doctor::{Finding, Severity};
 
 use super::access::Access;
 use super::failure::Failure;
 use super::picture::unknown_settings;
 use super::{Answer, Output};
+use crate::crd::XmppClusterStatus;
 use crate::keyring;
 use crate::model::cluster::Cluster;
 
@@ -52,6 +54,19 @@ impl BridgeCommand {
             reveal,
         } = self;
         let resource = access.cluster(Some(&name)).await?;
+        let mut reported = resource.status.iter().flat_map(|it| &it.bridges);
+        if let Some(found) = reported.find(|it| it.name == bridge)
+            && let Some(namespace) = &found.namespace
+        {
+            return Err(Failure::refused(
+                format!("bridge {bridge} belongs to an XmppBridge in namespace {namespace}"),
+                format!(
+                    "run `kubectl get secret -n {namespace} {}`",
+                    found.secret_name
+                ),
+            ));
+        }
+
         let mut place = place(&Cluster::new(&resource, &unknown_settings()), &bridge)?;
         place.srv = resource.status.map(|status| status.dns.srv);
         if reveal {
@@ -74,6 +89,31 @@ impl BridgeCommand {
         }
         Ok(Answer::of(output, &place, || render(&place)))
     }
+}
+
+/// The problems of a cluster's `XmppBridge`s. They are warnings, since the cluster itself works.
+pub(super) fn findings(status: &XmppClusterStatus) -> Vec<Finding<String>> {
+    let finding = |namespace: &str, name: &str, what: &str| Finding {
+        code: "bridge_resource".to_owned(),
+        severity: Severity::Warning,
+        what: what.to_owned(),
+        object: format!("XmppBridge {namespace}/{name}"),
+        evidence: Vec::new(),
+        fix: format!("see `kubectl describe xmb -n {namespace} {name}`"),
+        since: None,
+    };
+
+    let faulty = status.bridges.iter().filter_map(|it| {
+        Some(finding(
+            it.namespace.as_deref()?,
+            &it.name,
+            it.last_error.as_deref()?,
+        ))
+    });
+    let refused = status.refused_bridges.iter();
+    faulty
+        .chain(refused.map(|it| finding(&it.namespace, &it.name, &it.message)))
+        .collect()
 }
 
 fn place(cluster: &Cluster, bridge: &str) -> Result<Place, Failure> {
@@ -139,6 +179,26 @@ fn render(place: &Place) -> String {
 mod tests {
     use super::*;
     use crate::build::tests::cluster;
+
+    #[test]
+    fn faulty_and_refused_bridge_resources_are_findings() {
+        let status = serde_json::from_value(serde_json::json!({
+            "bridges": [
+                { "name": "cb1", "lastError": "a condition reports this" },
+                { "name": "good", "namespace": "a" },
+                { "name": "x", "namespace": "a", "lastError": "wrong secret" },
+            ],
+            "refusedBridges": [{ "name": "x", "namespace": "b", "message": "taken" }],
+        }));
+        let found = findings(&status.expect("a status")).into_iter();
+        let found: Vec<_> = found
+            .map(|it| format!("{}: {}", it.object, it.what))
+            .collect();
+        assert_eq!(
+            found,
+            ["XmppBridge a/x: wrong secret", "XmppBridge b/x: taken"]
+        );
+    }
 
     #[test]
     fn a_secret_is_shown_only_where_it_was_asked_for() {

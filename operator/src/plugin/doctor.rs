@@ -53,6 +53,13 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     let now = Timestamp::from_unix_ms(now);
     let mut found: Vec<Finding> = conditions::findings(picture);
     found.extend(pods(view));
+    found.extend(
+        picture
+            .resource
+            .status
+            .iter()
+            .flat_map(super::bridge::findings),
+    );
     let nodes = view.pods.iter().filter_map(|pod| pod.node.as_ref());
     let generated = picture.cluster.spec.tls_secret().is_none();
     let of_nodes = nodes.flat_map(|node| {

@@ -101,14 +101,24 @@ fn render(picture: &Picture, view: &View) -> String {
         .flat_map(|status| &status.bridges);
     let mut rows = vec![row(&["BRIDGE", "STATE", "MEMBER", "SINCE", "PROBLEM"])];
     rows.extend(bridges.map(|bridge| {
+        let namespace = bridge.namespace.as_ref().map(|it| format!("{it}/"));
         row(&[
-            &bridge.name,
+            &(namespace.unwrap_or_default() + &bridge.name),
             &bridge.state,
             or_dash(bridge.registered_on.as_deref()),
             or_dash(bridge.since.as_deref()),
             or_dash(bridge.last_error.as_deref()),
         ])
     }));
+    for it in picture
+        .resource
+        .status
+        .iter()
+        .flat_map(|it| &it.refused_bridges)
+    {
+        let name = format!("{}/{}", it.namespace, it.name);
+        rows.push(row(&[&name, "Refused", "-", "-", &it.message]));
+    }
     if rows.len() > 1 {
         text.push('\n');
         text += &table(&rows);

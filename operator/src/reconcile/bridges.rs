@@ -1,159 +1,260 @@
-//! The step *reconcile*, for bridges: brings the cluster's bridges in line with the spec.
+//! The step *reconcile*, for bridges: brings the cluster's bridges in line with `spec.bridges` and
+//! with the `XmppBridge`s that refer to it.
+//!
+//! The [holders](crate::settings::bridges::holders) are recorded before any Secret or request
+//! depends on them, so a reconciliation may end after any write.
+
+mod claims;
+mod moving;
+mod requests;
+mod revocation;
+mod status;
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use jiff::Timestamp;
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request, call};
-use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::ClientError;
 
-use super::memory::Remembered;
+use self::claims::{NOT_WRITTEN, Namespaces};
+use self::revocation::Revoked;
+use super::retention::bridge_of;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::api::NewEvent;
-use crate::crd::XmppCluster;
+use crate::crd::{BridgeLimitsSpec, XmppBridge};
 use crate::keyring;
-use crate::settings::bridges::{Wanted, changes};
+use crate::report::claims::ClaimFindings;
+use crate::settings::bridges::Wanted;
+use crate::settings::bridges::holders::{Holder, Holders, Refusal};
+
+/// Key of the cluster's record: the [`Holders`].
+const NOTE: &str = "bridges";
+/// Most characters of a claim's fault. It may quote the claim, and goes into the cluster's status.
+const LONGEST_FAULT: usize = 400;
 
 /// The state of the cluster's bridges after this step.
 #[derive(Default)]
 pub(super) struct BridgesResult {
-    /// Why the cluster cannot accept a bridge, by the bridge's name.
+    /// Why the cluster cannot accept a bridge of the spec, by the bridge's name.
     pub(super) faults: BTreeMap<String, String>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub(super) rotating: BTreeMap<String, Timestamp>,
+    /// The state of the `XmppBridge`s.
+    pub(super) claims: ClaimFindings,
     /// A bridge was added, changed or removed.
     pub(super) changed: bool,
 }
 
+/// What the parts of this step hand to each other.
+#[derive(Default)]
+struct Pass {
+    holders: Holders,
+    /// The holders as the record has them.
+    recorded: Holders,
+    wanted: BTreeMap<String, Wanted>,
+    /// The faults of the bridges that namespaces hold.
+    faults: BTreeMap<String, Refusal>,
+    /// The leader has been sent all changes.
+    is_applied: bool,
+    result: BridgesResult,
+}
+
 impl Reconciler {
-    /// *Writes.* Asks the leader to add, change or remove bridges until they are those of the spec, with their secrets.
+    /// *Writes.* Decides who holds each name, and adds, changes or removes bridges accordingly.
     pub(super) async fn reconcile_bridges(
         &self,
         ctx: &ReconcileContext<'_>,
     ) -> Result<BridgesResult> {
-        let (wanted, faults) = wanted(ctx);
-        let mut result = BridgesResult {
-            faults,
-            ..BridgesResult::default()
+        // Without a record, a decision would not last. Such a cluster does not count as started.
+        let read = match ctx
+            .observed
+            .object("ConfigMap", &ctx.cluster.names.record())
+        {
+            Some(_) => self.read_claims(ctx).await,
+            None => Namespaces::default(),
         };
-        let Some(leader) = ctx.started_leader() else {
-            return Ok(result);
-        };
-        let both = hash(&wanted, leader);
-        let known = |memory: &mut Remembered| memory.reconciled_bridges == Some(both);
-        if self.memory.of(ctx.cluster, known) {
-            return Ok(result);
-        }
-        // The hash does not cover what this step changes, so an edit that is reverted at once would look as if nothing had changed.
-        self.memory
-            .of(ctx.cluster, |memory| memory.reconciled_bridges = None);
 
-        let held = ctx
-            .request(&leader.name, call::ListBridges { reveal: true })
-            .await?;
-        let changes = changes(&wanted, &held, &rotating(ctx.resource), ctx.now);
-        result.rotating = changes.rotating;
-        for request in changes.requests {
-            let name = bridge_of(&request);
-            match ctx.ask(&leader.name, &request).await {
-                Ok(_) => {
-                    result.changed = true;
-                    let event = event_of(request.name(), name);
-                    self.access.publish(ctx.resource, event).await;
-                }
-                Err(ReconcileError::Member {
-                    error: ClientError::Refused(error),
-                    ..
-                }) if is_of_bridge(&error) => {
-                    result.faults.insert(name, error.to_string());
-                }
-                Err(error) => return Err(error),
+        let mut pass = Pass::new(ctx);
+        let decision = pass
+            .holders
+            .decide(&ctx.cluster.spec, &read.claims, ctx.now);
+        let revoked = revocation::revoked(ctx, &read, &decision.granted, &pass.holders);
+        for name in revoked.keys() {
+            let holder = pass.holder(name);
+            (holder.generation, holder.has_moved) = (None, false);
+        }
+        self.record_holders(ctx, &mut pass).await?;
+
+        pass.want_those_of_spec(ctx);
+        pass.keep_those_of_namespaces();
+        for claim in &decision.granted {
+            if !revoked.contains_key(claim.key().1) {
+                self.want_claim(ctx, &read, claim, &mut pass).await;
             }
         }
-        if !result.changed && result.rotating.is_empty() && result.faults.is_empty() {
-            let learn = |memory: &mut Remembered| memory.reconciled_bridges = Some(both);
-            self.memory.of(ctx.cluster, learn);
+        pass.wanted.retain(|name, _| !revoked.contains_key(name));
+
+        self.send_bridges(ctx, &mut pass).await?;
+        self.record_holders(ctx, &mut pass).await?;
+        if pass.is_applied {
+            self.discard_all(&revoked, &mut pass).await;
         }
-        Ok(result)
+
+        pass.result.claims = self.report_claims(ctx, &read, &decision, &pass).await;
+        Ok(pass.result)
+    }
+
+    async fn record_holders(&self, ctx: &ReconcileContext<'_>, pass: &mut Pass) -> Result<()> {
+        let is_needed = pass.holders.had_claims;
+        if pass.holders == pass.recorded || !(is_needed || ctx.started_leader().is_some()) {
+            return Ok(());
+        }
+
+        match self.write_note(ctx, NOTE, Some(&pass.holders)).await {
+            // The bridges of the spec alone can do without the record.
+            Err(ReconcileError::Api(error)) if error.is_refusal() && !is_needed => {}
+            other => other?,
+        }
+        pass.recorded.clone_from(&pass.holders);
+        Ok(())
+    }
+
+    async fn want_claim(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        read: &Namespaces,
+        claim: &XmppBridge,
+        pass: &mut Pass,
+    ) {
+        let (_, name) = claim.key();
+        let readings = self.write_binding(ctx, read, claim, &pass.holders).await;
+        if readings.is_ok() {
+            let holder = pass.holder(name);
+            holder.is_moving = false;
+            holder.has_moved |= holder.moved_to == holder.namespace;
+        }
+
+        pass.want(
+            name,
+            readings,
+            claim.spec.limits.as_ref(),
+            claim.spec.shared,
+        );
+    }
+
+    async fn discard_all(&self, revoked: &Revoked<'_>, pass: &mut Pass) {
+        for (name, secrets) in revoked {
+            let secrets = match secrets {
+                Ok(secrets) => secrets,
+                Err(advice) => {
+                    pass.fault(name, ("SecretInvalid", advice.clone()));
+                    continue;
+                }
+            };
+
+            match self.discard(secrets).await {
+                Ok(()) => {
+                    let message = "the secret was revoked, and is being replaced".to_owned();
+                    pass.faults.insert(name.clone(), ("SecretRevoked", message));
+                    pass.result.changed = true;
+                }
+                Err(message) => pass.fault(name, (NOT_WRITTEN, message)),
+            }
+        }
     }
 }
 
-/// The bridges of the spec, and the faults of those whose secret is not known.
-fn wanted(ctx: &ReconcileContext<'_>) -> (BTreeMap<String, Wanted>, BTreeMap<String, String>) {
-    let (mut wanted, mut faults) = (BTreeMap::new(), BTreeMap::new());
-    for bridge in &ctx.cluster.spec.bridges {
-        let name = &bridge.name;
-        let secret = keyring::wanted_secret(ctx.cluster, &ctx.observed.secrets, name);
-        let secret = secret.map_err(|fault| faults.insert(name.clone(), fault));
-        let mut readings = secret.unwrap_or_default().into_iter();
-        let bridge = Wanted {
+impl Pass {
+    fn new(ctx: &ReconcileContext<'_>) -> Self {
+        let recorded: Holders = ctx.noted(NOTE).unwrap_or_default();
+        let mut holders = recorded.clone();
+
+        // A name may have left the spec before it was recorded.
+        let objects = ctx.observed.objects.values();
+        let with_secret = objects.filter_map(|it| bridge_of(ctx.cluster, it));
+        let reported = ctx.resource.status.iter().flat_map(|it| &it.bridges);
+        let reported = reported.filter(|it| it.namespace.is_none());
+        for name in with_secret.chain(reported.map(|it| it.name.as_str())) {
+            holders.add_of_spec(name);
+        }
+
+        Self {
+            holders,
+            recorded,
+            ..Self::default()
+        }
+    }
+
+    fn want_those_of_spec(&mut self, ctx: &ReconcileContext<'_>) {
+        let cluster = ctx.cluster;
+        for bridge in &cluster.spec.bridges {
+            let name = &bridge.name;
+            match self.holder(name).namespace.clone() {
+                None => {
+                    let readings = keyring::wanted_secret(cluster, &ctx.observed.secrets, name);
+                    let readings = readings.map_err(|message| ("BridgeFaulty", message));
+                    self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
+                }
+                Some(_) if cluster.spec.assignee(name).is_some() => {}
+                Some(other) => {
+                    let message = format!(
+                        "bridge {name}: an XmppBridge in namespace {other} claimed this name first: \
+                         remove it from spec.bridges, or take it over by assigning it to any other \
+                         namespace in spec.bridgeResources.assignments"
+                    );
+                    self.result.faults.insert(name.clone(), message);
+                }
+            }
+        }
+    }
+
+    /// Leaves the bridges of namespaces as they are, until their claims say more.
+    fn keep_those_of_namespaces(&mut self) {
+        for (name, holder) in &self.holders.names {
+            if holder.namespace.is_some() && holder.unused_since.is_none() {
+                let wanted = Wanted {
+                    keeps_settings: true,
+                    own_from: holder.generation.unwrap_or(u64::MAX),
+                    ..Wanted::default()
+                };
+                self.wanted.insert(name.clone(), wanted);
+            }
+        }
+    }
+
+    fn want(
+        &mut self,
+        name: &str,
+        readings: Result<Vec<String>, Refusal>,
+        limits: Option<&BridgeLimitsSpec>,
+        shared: bool,
+    ) {
+        let readings = readings.map_err(|fault| self.fault(name, fault));
+        let mut readings = readings.unwrap_or_default().into_iter();
+        let wanted = Wanted {
             secret: readings.next(),
             other_readings: readings.collect(),
-            limits: bridge.bounds(),
-            shared: bridge.shared,
+            limits: limits.map(BridgeLimitsSpec::bounds).unwrap_or_default(),
+            shared,
+            keeps_settings: false,
+            own_from: self.holder(name).generation.unwrap_or(u64::MAX),
         };
-        wanted.insert(name.clone(), bridge);
+        self.wanted.insert(name.to_owned(), wanted);
     }
-    (wanted, faults)
-}
 
-/// A hash of the bridges in the spec and of those in the cluster, by which a reconciliation notices that neither has changed.
-fn hash(wanted: &BTreeMap<String, Wanted>, leader: &NodeStatus) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    wanted.hash(&mut hasher);
-    for bridge in &leader.bridges {
-        (&bridge.name, &bridge.secret_generations, bridge.shared).hash(&mut hasher);
+    /// Notes the first fault of a bridge, for whoever holds its name.
+    fn fault(&mut self, name: &str, fault: Refusal) {
+        if self.is_of_namespace(name) {
+            let fault = (fault.0, fault.1.chars().take(LONGEST_FAULT).collect());
+            self.faults.entry(name.to_owned()).or_insert(fault);
+        } else {
+            self.result.faults.entry(name.to_owned()).or_insert(fault.1);
+        }
     }
-    hasher.finish()
-}
 
-/// Since when bridges have two accepted secrets, according to the last status.
-fn rotating(resource: &XmppCluster) -> BTreeMap<String, Timestamp> {
-    let bridges = resource.status.iter().flat_map(|status| &status.bridges);
-    let since = bridges.filter_map(|bridge| {
-        let since = bridge.rotating_since.as_ref()?.parse().ok()?;
-        Some((bridge.name.clone(), since))
-    });
-    since.collect()
-}
-
-/// Whether an error concerns the bridge alone, and not the whole cluster.
-fn is_of_bridge(error: &AdminError) -> bool {
-    matches!(
-        error.code,
-        ErrorCode::Invalid
-            | ErrorCode::BridgeExists
-            | ErrorCode::UnknownBridge
-            | ErrorCode::Conflict
-    )
-}
-
-fn bridge_of(request: &Request) -> String {
-    match request {
-        Request::PutBridge { name, .. }
-        | Request::RotateBridge { name, .. }
-        | Request::RetireSecret { name, .. }
-        | Request::LimitBridge { name, .. }
-        | Request::ShareBridge { name, .. }
-        | Request::RemoveBridge { name } => name.clone(),
-        _ => String::new(),
+    fn is_of_namespace(&self, name: &str) -> bool {
+        let holder = self.holders.names.get(name);
+        holder.is_some_and(|it| it.namespace.is_some())
     }
-}
 
-fn event_of(request: &str, bridge: String) -> NewEvent {
-    let reason = match request {
-        "put_bridge" => "BridgeAdded",
-        "rotate_bridge" => "SecretRotated",
-        "retire_secret" => "SecretRetired",
-        "limit_bridge" => "BridgeLimited",
-        "share_bridge" => "BridgeShared",
-        _ => "BridgeRemoved",
-    };
-    NewEvent {
-        warning: false,
-        reason: reason.to_owned(),
-        note: format!("bridge {bridge}: {request}"),
-        subject: bridge,
+    fn holder(&mut self, name: &str) -> &mut Holder {
+        self.holders.names.entry(name.to_owned()).or_default()
     }
 }

@@ -1,6 +1,6 @@
 //! The step *conclude*: concludes what is wrong with the cluster, from everything that the steps before have found.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -54,7 +54,8 @@ pub(super) fn conclude<'a>(
             true => UsersState::Paused,
             false => done.settings.users,
         },
-        refused: refused(ctx),
+        refused: refused(ctx, &done.bridges.claims.moved),
+        claims: done.bridges.claims,
         volumes: done
             .volumes
             .or_else(|| volumes::fault(cluster, &ctx.observed, &ctx.view))
@@ -95,10 +96,11 @@ fn member_certificate_ends(view: &View, now: Timestamp) -> Option<String> {
 }
 
 /// Bridges of the spec that members refuse, by name.
-fn refused(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Refused> {
+fn refused(ctx: &ReconcileContext<'_>, moved: &BTreeSet<String>) -> BTreeMap<String, Refused> {
     let statuses = ctx.view.statuses();
     let leader = ctx.view.leader();
     let bridges = ctx.cluster.spec.bridges.iter();
+    let bridges = bridges.filter(|it| !moved.contains(&it.name));
     let refused = bridges.filter_map(|bridge| {
         let refused = refusals::of_bridge(ctx.cluster, bridge, &statuses, leader, ctx.now)?;
         Some((bridge.name.clone(), refused))

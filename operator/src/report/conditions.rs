@@ -94,6 +94,9 @@ pub(super) fn all(
     }
     certificates(found, &mut conditions);
     bridges(found, group, &mut conditions);
+    if let Some(it) = &found.claims.verdict {
+        conditions.set(it.kind, it.holds, &it.reason, &it.message);
+    }
     users::told(found, &mut conditions);
     volumes(found, &mut conditions);
     dns(found, &mut conditions);

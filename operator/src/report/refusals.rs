@@ -12,6 +12,7 @@ use xmpp_node_api::status::{NodeStatus, RefusalReason, RefusalStatus};
 use crate::crd::BridgeSpec;
 use crate::keyring::secret_name;
 use crate::model::cluster::Cluster;
+use crate::model::names;
 
 /// Time for which a refusal counts: longer than any bridge waits between two attempts.
 pub const RECENT: Duration = Duration::from_secs(900);
@@ -37,26 +38,55 @@ pub fn of_bridge(
     leader: Option<&NodeStatus>,
     now: Timestamp,
 ) -> Option<Refused> {
-    let known = leader.and_then(|node| node.bridges.iter().find(|one| one.name == bridge.name));
+    let key = bridge.secret_ref.as_ref().and_then(|it| it.key.as_deref());
+    let place = format!(
+        "{}, key {}",
+        secret_name(cluster, bridge),
+        key.unwrap_or("secret")
+    );
+    let refusal = last_of(&bridge.name, nodes, now)?;
+    explain(&bridge.name, &refusal, &place, leader)
+}
+
+/// Like [`of_bridge`], for the bridge of an `XmppBridge`.
+#[must_use]
+pub fn of_claim(
+    name: &str,
+    nodes: &[&NodeStatus],
+    leader: Option<&NodeStatus>,
+    now: Timestamp,
+) -> Option<Refused> {
+    // An application must not learn that it has hit the secret of another.
+    let refusal = RefusalStatus {
+        secret_of: None,
+        ..last_of(name, nodes, now)?
+    };
+    let place = format!("{}, key secret", names::binding(name));
+    explain(name, &refusal, &place, leader)
+}
+
+fn last_of(name: &str, nodes: &[&NodeStatus], now: Timestamp) -> Option<RefusalStatus> {
+    let all = nodes.iter().flat_map(|node| &node.bridges);
+    let known = all.filter(|one| one.name == name);
+    last(known.filter_map(|one| one.refusal.as_ref()), now)
+}
+
+/// `place` names the Secret and the key with the right secret.
+fn explain(
+    name: &str,
+    refusal: &RefusalStatus,
+    place: &str,
+    leader: Option<&NodeStatus>,
+) -> Option<Refused> {
+    let known = leader.and_then(|node| node.bridges.iter().find(|one| one.name == name));
     let attached = known.and_then(|known| known.attached.as_ref());
-    let refusals = nodes.iter().flat_map(|node| {
-        let known = node.bridges.iter().filter(|one| one.name == bridge.name);
-        known.filter_map(|one| one.refusal.as_ref())
-    });
-    let refusal = last(refusals, now)?;
-    let RefusalStatus { from, since, .. } = &refusal;
-    let secret = secret_name(cluster, bridge);
-    let key = bridge
-        .secret_ref
-        .as_ref()
-        .and_then(|given| given.key.as_deref());
-    let key = key.unwrap_or("secret");
+    let RefusalStatus { from, since, .. } = refusal;
     let (reason, message) = match refusal.reason {
         RefusalReason::WrongSecret => (
             "BridgeWrongSecret",
             format!(
                 "rejected since {since}, from {from}: the bridge presents {}: configure the \
-                 bridge with the value in Secret {secret}, key {key}",
+                 bridge with the value in Secret {place}",
                 refusal.secret_of.as_ref().map_or_else(
                     || "a wrong secret".to_owned(),
                     |other| format!("the secret of bridge {other}"),
@@ -76,7 +106,7 @@ pub fn of_bridge(
                 "BridgeConflict",
                 format!(
                     "rejected since {since}, from {from}: the bridge is already connected to {at}: stop one \
-                     of the two instances, or give each a unique name in spec.bridges"
+                     of the two instances, or give each a unique name"
                 ),
             )
         }
@@ -113,6 +143,9 @@ pub fn unknown_bridges(
             .bridges
             .iter()
             .any(|bridge| bridge.name == name)
+            || nodes
+                .iter()
+                .any(|node| node.bridges.iter().any(|it| it.name == name))
     };
     let told = names
         .into_iter()

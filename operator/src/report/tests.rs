@@ -78,6 +78,7 @@ impl World {
 
     fn with<T>(&self, look: impl FnOnce(&Findings<'_>) -> T) -> T {
         look(&Findings {
+            claims: claims::ClaimFindings::default(),
             cluster: &self.cluster,
             view: &self.view,
             plan: &self.plan,

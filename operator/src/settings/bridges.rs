@@ -1,6 +1,11 @@
 //! Compares the bridges in the cluster with those of the spec, and lists the requests that bring them in line. Pure.
 //!
 //! A changed secret is added beside the old one, so that no bridge is cut off. The old one is retired after [`OVERLAP`].
+//! A bridge whose secret may be somebody else's is removed and added again instead, which ends its
+//! streams and returns its queue to the senders.
+
+pub mod holders;
+mod reserved;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,6 +27,11 @@ pub struct Wanted {
     pub limits: BridgeLimits,
     /// It may have several connections.
     pub shared: bool,
+    /// `limits` and `shared` are not known, so the bridge keeps those that it has.
+    pub keeps_settings: bool,
+    /// Secrets of earlier generations may be revoked, or those of a previous holder of the name.
+    /// A restore can bring them back.
+    pub own_from: u64,
 }
 
 /// All changes that bring the cluster's bridges in line with the spec.
@@ -31,6 +41,10 @@ pub struct Changes {
     pub requests: Vec<Request>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
+    /// The generation of each wanted secret that its bridge already has.
+    pub generations: BTreeMap<String, u64>,
+    /// A bridge is removed because of [`Wanted::own_from`].
+    pub replaces: bool,
 }
 
 /// *Pure.* Compares the bridges in the cluster (`held`) with those that it should have (`wanted`). `rotating` comes from the last status.
@@ -42,62 +56,85 @@ pub fn changes(
     now: Timestamp,
 ) -> Changes {
     let mut changes = Changes::default();
+    let mut missing: BTreeMap<&String, &Wanted> = wanted.iter().collect();
     for bridge in held {
         let name = &bridge.name;
-        let Some(wanted) = wanted.get(name) else {
-            let name = name.clone();
-            changes.requests.push(Request::RemoveBridge { name });
+        let Some(asked) = wanted.get(name).filter(|it| it.owns(bridge)) else {
+            changes.replaces |= wanted.contains_key(name);
+            changes
+                .requests
+                .push(Request::RemoveBridge { name: name.clone() });
             continue;
         };
-        let settings = settings(name, wanted, bridge.limits, bridge.shared);
-        changes.requests.extend(settings);
-        let Some(secret) = &wanted.secret else {
-            continue;
-        };
-        let newest = bridge.secrets.last();
-        let is_newest = newest
-            .and_then(|newest| newest.secret.as_ref())
-            .is_some_and(|newest| {
-                let mut readings = [secret].into_iter().chain(&wanted.other_readings);
-                readings.any(|reading| reading == newest.expose())
-            });
-        let old = (bridge.secrets.len() > 1).then(|| bridge.secrets[0].generation);
-        let retire = |generation| Request::RetireSecret {
-            name: name.clone(),
-            generation,
-        };
-        if !is_newest {
-            changes.requests.extend(old.map(retire));
-            changes.requests.push(Request::RotateBridge {
-                name: name.clone(),
-                secret: Some(Secret::new(secret.clone())),
-            });
-            changes.rotating.insert(name.clone(), now);
-        } else if let Some(old) = old {
-            let since = *rotating.get(name).unwrap_or(&now);
-            let over = now.duration_since(since)
-                >= jiff::SignedDuration::try_from(OVERLAP).unwrap_or_default();
-            if over {
-                changes.requests.push(retire(old));
-            } else {
-                changes.rotating.insert(name.clone(), since);
-            }
+
+        missing.remove(name);
+        if !asked.keeps_settings {
+            changes
+                .requests
+                .extend(settings(name, asked, bridge.limits, bridge.shared));
         }
+        changes.rotate(bridge, asked, *rotating.get(name).unwrap_or(&now), now);
     }
-    for (name, wanted) in wanted {
+
+    for (name, wanted) in missing {
         let Some(secret) = &wanted.secret else {
             continue;
         };
-        if !held.iter().any(|bridge| bridge.name == *name) {
-            changes.requests.push(Request::PutBridge {
-                name: name.clone(),
-                secret: Some(Secret::new(secret.clone())),
-            });
-            let settings = settings(name, wanted, BridgeLimits::default(), false);
-            changes.requests.extend(settings);
-        }
+        changes.requests.push(Request::PutBridge {
+            name: name.clone(),
+            secret: Some(Secret::new(secret.clone())),
+        });
+        changes
+            .requests
+            .extend(settings(name, wanted, BridgeLimits::default(), false));
     }
     changes
+}
+
+impl Wanted {
+    /// The generation of the bridge's newest secret, if that is the wanted one.
+    fn generation_in(&self, bridge: &Bridge) -> Option<u64> {
+        let newest = bridge.secrets.last()?;
+        let held = newest.secret.as_ref()?.expose();
+        let mut readings = self.secret.iter().chain(&self.other_readings);
+        readings.any(|it| it == held).then_some(newest.generation)
+    }
+
+    fn owns(&self, bridge: &Bridge) -> bool {
+        let newest = bridge.secrets.last().map_or(0, |it| it.generation);
+        newest >= self.own_from || self.generation_in(bridge).is_some()
+    }
+}
+
+impl Changes {
+    /// Begins a rotation, or ends the one that began at `since`.
+    fn rotate(&mut self, bridge: &Bridge, wanted: &Wanted, since: Timestamp, now: Timestamp) {
+        let (name, Some(secret)) = (&bridge.name, &wanted.secret) else {
+            return;
+        };
+        let retire = (bridge.secrets.len() > 1).then(|| Request::RetireSecret {
+            name: name.clone(),
+            generation: bridge.secrets[0].generation,
+        });
+
+        let Some(generation) = wanted.generation_in(bridge) else {
+            self.requests.extend(retire);
+            self.requests.push(Request::RotateBridge {
+                name: name.clone(),
+                secret: Some(Secret::new(secret.clone())),
+            });
+            self.rotating.insert(name.clone(), now);
+            return;
+        };
+
+        self.generations.insert(name.clone(), generation);
+        if now.duration_since(since) >= jiff::SignedDuration::try_from(OVERLAP).unwrap_or_default()
+        {
+            self.requests.extend(retire);
+        } else if retire.is_some() {
+            self.rotating.insert(name.clone(), since);
+        }
+    }
 }
 
 /// The requests for a bridge whose bounds are `limits`, and which may have several connections if it is `shared`.
@@ -169,6 +206,7 @@ mod tests {
                     .collect(),
                 limits: limits.get(*name).copied().unwrap_or_default(),
                 shared: shared.contains(*name),
+                ..Wanted::default()
             };
             ((*name).to_owned(), wanted)
         });
@@ -259,6 +297,26 @@ mod tests {
             requests(&BTreeSet::new(), &[is(true)]),
             ["share_bridge cb1"]
         );
+    }
+
+    #[test]
+    fn a_secret_of_a_previous_holder_or_from_a_backup_gets_no_overlap() {
+        for (secret, own_from, expected) in [
+            (Some("new"), 1, &["rotate_bridge"][..]),
+            (Some("new"), 2, &["remove_bridge", "put_bridge"]),
+            (None, 2, &["remove_bridge"]),
+            (Some("old"), 2, &[]),
+        ] {
+            let wanted = Wanted {
+                secret: secret.map(str::to_owned),
+                own_from,
+                ..Wanted::default()
+            };
+            let (wanted, held) = ([("cb1".to_owned(), wanted)].into(), [held("cb1", &["old"])]);
+            let found = changes(&wanted, &held, &BTreeMap::new(), Timestamp::UNIX_EPOCH);
+            let found: Vec<&str> = found.requests.iter().map(Request::name).collect();
+            assert_eq!(found, expected, "{secret:?} {own_from}");
+        }
     }
 
     #[test]

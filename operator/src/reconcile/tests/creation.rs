@@ -60,6 +60,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
                 "patch configmaps xmpp-cluster",
                 "patch xmppclusters xmpp",
                 "patch configmaps xmpp-cluster",
+                "patch configmaps xmpp-cluster",
                 "xmpp-0: list_bridges",
                 "xmpp-0: put_bridge cb1",
                 "event BridgeAdded",
@@ -77,6 +78,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
         (
             &[
                 "xmpp-0: list_bridges",
+                "patch configmaps xmpp-cluster",
                 "xmpp-0: list_users",
                 "patch xmppclusters/status xmpp",
             ],

@@ -96,6 +96,11 @@ groups:
     rows: {erasureGracePeriodSeconds: 60}
 
   # Bridges
+  # These take effect only with XmppBridges: see bridges.rs.
+  - at: {bridgeResources: {}}
+    given: {assignments: [{name: one, namespace: one}]}
+    says: [BridgeResourcesReady, two]
+    rows: {allowedNamespaces: [two], assignments.0.name: two, assignments.0.namespace: two}
   - at: {bridges.0: {}}
     given: {name: cb1, secretRef: {name: one, key: a}, shared: true, limits: {queueStanzas: 5}}
     rows:

@@ -1,4 +1,6 @@
 //! An API server as far as reconciliations need one: the objects of one namespace in memory, and a list of everything that was written.
+//!
+//! The resources of other namespaces have that as a prefix, as in `team/secrets`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,6 +33,8 @@ struct Content {
     changes: u64,
     /// A resource of which nothing is accepted.
     refused: Option<&'static str>,
+    /// A resource for which every request fails, and the status code.
+    hidden: Option<(&'static str, u16)>,
     /// Changes each StatefulSet before it is stored, as an admission webhook does.
     webhook: Option<fn(&mut Value)>,
     /// The kinds of [`NOT_INSTALLED`] are there too.
@@ -67,6 +71,11 @@ impl Server {
     /// From now on refuses to write objects of this resource.
     pub(super) fn refuse(&self, resource: &'static str) {
         self.content().refused = Some(resource);
+    }
+
+    /// From now on answers all requests for this resource with this status code.
+    pub(super) fn hide(&self, resource: &'static str, code: u16) {
+        self.content().hidden = Some((resource, code));
     }
 
     /// Gives each claim the volume that it requests, as a provisioner does.
@@ -135,13 +144,22 @@ impl Server {
 }
 
 async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: String) -> Response {
-    let path = uri.path().split_once("/namespaces/calls/");
-    let (_, path) = path.expect("an object of the namespace");
+    let path = uri.path().split_once("/namespaces/");
+    let (_, path) = path.expect("an object of a namespace");
+    let (prefix, path) = match path.split_once('/') {
+        Some(("calls", path)) => (String::new(), path.to_owned()),
+        Some((other, path)) => (format!("{other}/"), path.to_owned()),
+        None => (String::new(), format!("namespaces/{path}")),
+    };
     let mut path = path.splitn(3, '/');
-    let resource = path.next().unwrap_or_default();
+    let resource = prefix + path.next().unwrap_or_default();
+    let resource = resource.as_str();
     let (name, part) = (path.next(), path.next());
     let body: Value = serde_json::from_str(&body).unwrap_or_default();
     let mut content = server.content();
+    if let Some((_, code)) = content.hidden.filter(|it| it.0 == resource) {
+        return failure(StatusCode::from_u16(code).expect("a code"), "", "hidden");
+    }
     if resource == "events" && method != Method::GET {
         let reason = body["reason"].as_str().unwrap_or_default();
         content.written.push(format!("event {reason}"));
