@@ -202,3 +202,23 @@ def test_argo_cd_shows_the_health_of_a_resource(resource: dict, health: str) -> 
     status, message = done.stdout.splitlines()
     assert status.lower() == health
     assert message != "nil"
+
+
+@pytest.mark.parametrize(
+    ("observed", "status", "reason", "health"),
+    [
+        (None, "Unknown", "NotServed", "Progressing"),
+        (1, "True", "Accepted", "Progressing"),
+        (2, "True", "Accepted", "Healthy"),
+        (2, "False", "NameTaken", "Degraded"),
+        (2, "Unknown", "ClusterPaused", "Suspended"),
+    ],
+)
+def test_argo_cd_shows_the_health_of_a_bridge(observed: int | None, status: str, reason: str, health: str) -> None:
+    conditions = [{"type": "Ready", "status": status, "reason": reason, "message": "why"}, {"type": "Connected", "status": "False"}]
+    seen = {"observedGeneration": observed} if observed else {}
+    resource = {"metadata": {"generation": 2}, "status": {"conditions": conditions} | seen}
+
+    script = (ROOT / "deploy/argocd/bridge-health.lua").read_text()
+    program = f"obj = {lua(resource)}\nprint((function()\n{script}\nend)().status)\n"
+    assert subprocess.check_output([tool("lua5.4"), "-"], input=program, text=True).strip() == health

@@ -108,7 +108,7 @@ def test_a_bridge_comes_and_goes_with_the_spec_and_others_talk_on(bed, cluster, 
             cluster.change(bridges=BRIDGES)
             eventually(lambda: ended_with(component), "its stream ends", within=CHANGE)
             assert ended_with(component) == "host-gone"
-        eventually(lambda: secret_is_gone(bed, cluster, "xmpp-bridge-cb3"), "its Secret is gone", within=CHANGE)
+        assert cluster.binding("cb3") == binding, "its Secret stays for the grace period"
         with pytest.raises(Ended, match="not-authorized"), registered(cluster, "cb3", binding["secret"]):
             pass
         cluster.becomes_whole(3)

@@ -40,3 +40,10 @@ def test_the_pods_of_helm_test_are_pulled_and_placed_like_the_operator(bed: Bed)
     made = bed.helm("template", CHART, "--kube-version", "1.34.0", "--set", values, "-s", "templates/tests/round-trip.yaml")
     assert [made.count(line) for line in ("- name: private", "pool: calls", "- key: tainted")] == [2, 2, 2]
     bed.kubectl("apply", "--dry-run=server", "-f", "-", given=made)
+
+
+@pytest.mark.parametrize(("namespaces", "kinds"), [("[]", []), ('["a","b"]', ["Role", "Role"]), ('["*"]', ["ClusterRole"])])
+def test_the_rights_for_bridge_resources_are_granted_only_on_request(bed: Bed, namespaces: str, kinds: list[str]) -> None:
+    values = ["--set-json", f"bridgeNamespaces={namespaces}", "--set", "rbac.aggregate=false,crds.create=false"]
+    documents = bed.helm("template", CHART, "--kube-version", "1.34.0", *values).split("\n---\n")
+    assert [re.findall(r"(?m)^kind: (\w+)", it)[0] for it in documents if '"xmppbridges"' in it] == kinds
