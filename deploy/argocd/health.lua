@@ -26,6 +26,11 @@ end
 if is("Degraded", "True") then
   return health("Degraded", "Degraded")
 end
+for _, backups in ipairs({ "BackupsReady", "BackupsVerified" }) do
+  if is(backups, "False") and not obj.spec.hibernated then
+    return health("Degraded", backups)
+  end
+end
 if obj.spec.paused then
   return { status = "Suspended", message = "spec.paused is true" }
 end

@@ -87,6 +87,26 @@ def test_all_members_know_whether_the_backups_to_keep_will_fit(cluster: StoreClu
     assert not doctor(first).has("backup_volume_nearly_full")
 
 
+def test_all_members_warn_when_backups_fail_or_stop(cluster: StoreCluster, tmp_path: Path) -> None:  # noqa: F811
+    first, second, third = cluster.nodes
+    line = f"backup --keep 2 --recipient {first.printed(f'backup key {tmp_path}/key').strip()} {tmp_path}"
+    with pytest.raises(ValueError, match="requires a directory"):
+        first.printed(f"{line}/unmounted")
+    assert doctor(first).has("backup_failed")
+
+    first.printed(f"{line} --max-age 1s")
+    results = first.status()["backups"]
+    wait_until(lambda: second.status().get("backups") == third.status().get("backups") == results, "all members have the results")
+    wait_until(lambda: doctor(third).has("backup_overdue"), "the backup is too old")
+    with urllib.request.urlopen("http://{}:{}/metrics".format(*third.metrics), timeout=CEILING) as answer:
+        metrics = dict(it.split() for it in answer.read().decode().splitlines() if it.startswith("xmpp_backup_"))
+    assert int(metrics["xmpp_backup_deadline_timestamp_seconds"]) == int(metrics["xmpp_backup_last_success_timestamp_seconds"]) + 1
+    assert metrics["xmpp_backup_failing"] == "0"
+
+    second.printed(f"{line} --max-age off")
+    wait_until(lambda: not doctor(third).has("backup_overdue"), "monitoring has ended")
+
+
 async def test_the_metrics_say_what_is_left_and_how_urgent_it_is(harness: Harness) -> None:
     async with harness.node(clients="users = 5") as node:
         for number, pressure in enumerate([0, 0, 0, 1, 2], start=1):

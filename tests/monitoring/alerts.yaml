@@ -455,3 +455,45 @@ tests:
             exp_annotations:
               summary: The XMPP operator in xmpp-operator repeatedly fails to reconcile a cluster.
               runbook_url: how-to/monitoring.md#xmppoperatorpassesfail
+
+  # Backups stop after half an hour, on hosts and on Kubernetes.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_backup_deadline_timestamp_seconds{namespace="hosts", xmpp_cluster="xmpp"}', values: 1800x60}
+      - {series: 'xmpp_backup_failing{namespace="hosts", xmpp_cluster="xmpp"}', values: 0x30 1x30}
+      - {series: 'xmpp_operator_backup_deadline_timestamp_seconds{namespace="xmpp-operator", xmpp_namespace="calls", xmpp_cluster="xmpp"}', values: 1800x60}
+      - {series: 'xmpp_operator_backup_failing{namespace="xmpp-operator", xmpp_namespace="calls", xmpp_cluster="xmpp"}', values: 0x30 1x30}
+      - {series: 'xmpp_operator_backup_verification_failing{namespace="xmpp-operator", xmpp_namespace="calls", xmpp_cluster="xmpp"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: XmppBackupOverdue}
+      - eval_time: 50m
+        alertname: XmppBackupOverdue
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: The last successful backup of the XMPP cluster xmpp is too old.
+              runbook_url: how-to/monitoring.md#xmppbackupoverdue
+          - exp_labels: {namespace: hosts, xmpp_cluster: xmpp, severity: critical}
+            exp_annotations:
+              summary: The last successful backup of the XMPP cluster xmpp is too old.
+              runbook_url: how-to/monitoring.md#xmppbackupoverdue
+      - {eval_time: 40m, alertname: XmppBackupFails}
+      - eval_time: 50m
+        alertname: XmppBackupFails
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: Scheduled backups of the XMPP cluster xmpp do not succeed.
+              runbook_url: how-to/monitoring.md#xmppbackupfails
+          - exp_labels: {namespace: hosts, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: Scheduled backups of the XMPP cluster xmpp do not succeed.
+              runbook_url: how-to/monitoring.md#xmppbackupfails
+      - {eval_time: 40m, alertname: XmppBackupUnverified}
+      - eval_time: 50m
+        alertname: XmppBackupUnverified
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The verification of the backups of the XMPP cluster xmpp has failed or is overdue.
+              runbook_url: how-to/monitoring.md#xmppbackupunverified

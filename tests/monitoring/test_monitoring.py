@@ -31,6 +31,8 @@ ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operat
 RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
 #: The demo has no user directory, no ACME and no certificate of a domain. Tests in tests/interop read these metrics from real nodes.
 UNUSED = {"xmpp_directory_failing", "xmpp_acme_failing", "xmpp_acme_certificate_expiry_seconds", "xmpp_domain_certificate_expiry_seconds"}
+#: Nor has it backups.
+UNUSED |= {"xmpp_backup_deadline_timestamp_seconds", "xmpp_backup_failing"}
 #: Jitsi is set up in the demo, and none of its programs runs.
 FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.
@@ -222,3 +224,11 @@ def test_argo_cd_shows_the_health_of_a_bridge(observed: int | None, status: str,
     script = (ROOT / "deploy/argocd/bridge-health.lua").read_text()
     program = f"obj = {lua(resource)}\nprint((function()\n{script}\nend)().status)\n"
     assert subprocess.check_output([tool("lua5.4"), "-"], input=program, text=True).strip() == health
+
+
+@pytest.mark.parametrize("kind", ["BackupsReady", "BackupsVerified"])
+@pytest.mark.parametrize(("status", "health"), [("False", "degraded"), ("Unknown", "healthy")])
+def test_argo_cd_shows_failing_backups_of_a_ready_cluster(kind: str, status: str, health: str) -> None:
+    resource = json.loads((HERE / "testdata/healthy-ready.json").read_text())
+    resource["status"]["conditions"].append({"type": kind, "status": status, "message": "there is no backup yet"})
+    test_argo_cd_shows_the_health_of_a_resource(resource, health)

@@ -89,6 +89,27 @@ groups:
         annotations:
           summary: The resource {{ $labels.resource }}{{ with $labels.name }} ({{ . }}){{ end }} of the XMPP cluster {{ $labels.xmpp_cluster }} is nearly full, or will be full within 7 days.
           runbook_url: how-to/monitoring.md#xmppcapacitycritical
+      - alert: XmppBackupOverdue
+        expr: max by (namespace, xmpp_cluster) (xmpp_backup_deadline_timestamp_seconds or label_replace(xmpp_operator_backup_deadline_timestamp_seconds, "namespace", "$1", "xmpp_namespace", "(.+)")) < time()
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The last successful backup of the XMPP cluster {{ $labels.xmpp_cluster }} is too old.
+          runbook_url: how-to/monitoring.md#xmppbackupoverdue
+      - alert: XmppBackupFails
+        expr: max by (namespace, xmpp_cluster) (xmpp_backup_failing or label_replace(xmpp_operator_backup_failing, "namespace", "$1", "xmpp_namespace", "(.+)")) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Scheduled backups of the XMPP cluster {{ $labels.xmpp_cluster }} do not succeed.
+          runbook_url: how-to/monitoring.md#xmppbackupfails
+      - alert: XmppBackupUnverified
+        expr: max by (namespace, xmpp_cluster) (label_replace(xmpp_operator_backup_verification_failing, "namespace", "$1", "xmpp_namespace", "(.+)")) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The verification of the backups of the XMPP cluster {{ $labels.xmpp_cluster }} has failed or is overdue.
+          runbook_url: how-to/monitoring.md#xmppbackupunverified
       - alert: XmppStoreUnhealthy
         expr: xmpp_store_healthy == 0
         for: 5m

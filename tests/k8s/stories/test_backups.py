@@ -85,6 +85,30 @@ def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, exam
     bed.kubectl("delete", "xmc", "restored", "--namespace", served, "--wait")
 
 
+@pytest.mark.slow
+def test_stuck_jobs_are_explained_and_block_no_later_backup(bed: Bed, served: str, cluster: Cluster) -> None:
+    def says(kind: str, status: str, words: str) -> None:
+        eventually(lambda: (it := cluster.condition(kind))["status"] == status and words in it["message"], words, within=3 * SCHEDULED)
+
+    cluster.change(backup={"schedule": "* * * * *"}, jobTemplate={"podTemplate": {"spec": {"serviceAccountName": "missing"}}})
+    says("BackupsReady", "False", 'serviceaccount "missing" not found')
+
+    sidecar = container("tools", ["busybox", "sleep", "3600"])
+    spec = {"serviceAccountName": None, "containers": [sidecar], "terminationGracePeriodSeconds": 1}
+    cluster.change(jobTemplate={"podTemplate": {"spec": spec}})
+    says("BackupsReady", "True", "a sidecar kept running")
+    stopped = cluster.status()["backup"]["lastSuccessTime"]
+
+    cluster.change(backup={"verify": {"schedule": "* * * * *"}}, jobTemplate=None)
+    says("BackupsVerified", "True", "can be decrypted")
+    eventually(lambda: cluster.status()["backup"]["lastSuccessTime"] > stopped, "backups continue", within=3 * SCHEDULED)
+
+    bed.kubectl("patch", "cronjob", "xmpp-backup", "--namespace", served, "--patch", '{"spec": {"suspend": true}}')
+    cluster.change(backup={"verify": None})
+    says("BackupsReady", "False", "is suspended")
+    assert cluster.condition("Ready")["status"] == "True"
+
+
 def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed: Bed, cluster: Cluster) -> None:
     cluster.becomes_whole(3)
     leader, before = cluster.status()["leader"], cluster.identities()

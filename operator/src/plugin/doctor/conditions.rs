@@ -148,8 +148,7 @@ fn fix(kind: &str) -> &'static str {
         }
         "Reconciled" => "fix the object named in the message; the operator retries automatically",
         "BackupsReady" => {
-            "fix the problem described in the message, then start a backup: `kubectl create job \
-             NAME-backup-now --from=cronjob/NAME-backup`"
+            "fix the problem described in the message, then start a backup: `kubectl xmpp backup add`"
         }
         "BackupsVerified" => {
             "fix the problem described in the message: delete a damaged file if it is in a bucket, and \
