@@ -25,6 +25,7 @@ mod element;
 mod header;
 mod limits;
 mod scan;
+mod trusted;
 
 use bytes::{Buf, BytesMut};
 
@@ -58,6 +59,8 @@ pub struct Framer {
     failed: Option<FrameError>,
     /// The elements of the current frame, if their number is limited.
     elements: Option<usize>,
+    /// Set if the content of elements needs no check.
+    trusted: Option<trusted::Content>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,6 +96,7 @@ impl Framer {
             stage: Stage::Beginning,
             failed: None,
             elements: None,
+            trusted: None,
         }
     }
 
@@ -228,6 +232,13 @@ impl Framer {
     fn take(&mut self, token: Token) -> Result<Option<Frame>, FrameError> {
         let span = Span::new(token.start, token.end);
         let bytes = span.of(&self.buffer);
+        if let Some(content) = &mut self.trusted
+            && self.checker.depth() > 0
+            && content.skips(token.kind, bytes)
+        {
+            return Ok(None);
+        }
+
         let completed = match token.kind {
             TokenKind::Text => {
                 check_text(utf8(bytes)?)?;

@@ -29,7 +29,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
-use xmpp_core::framer::{Frame, Framer, Limits};
+use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
@@ -137,7 +137,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         let _ = writer.shutdown().await;
     };
     let outgoing = async {
-        let mut framer = Framer::new(Limits::NONE);
+        let mut framer = Framer::for_output();
         // Without its closing tag the stream was ended so that the browser resumes its session elsewhere.
         let mut ending = CloseCode::Away;
         let code = loop {

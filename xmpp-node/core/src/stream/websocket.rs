@@ -12,6 +12,9 @@
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
 
 use crate::framer::{Element, Frame, StreamHeader};
 use crate::ns;
@@ -88,6 +91,8 @@ fn open(header: &StreamHeader) -> String {
 
 /// The element with the namespace declarations that it had from the header (RFC 7395, 3.3.3).
 fn declared(element: &Element) -> String {
+    static PREFIX: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("stream:"));
+
     let text = checked(element.bytes());
     let lacks = |prefix| namespace_in(element.start_tag(), prefix).is_none();
     let mut declaration = String::new();
@@ -95,7 +100,7 @@ fn declared(element: &Element) -> String {
         let _ = write!(declaration, " xmlns='{}'", ns::CLIENT);
     }
     // Senders may use this prefix too, and a browser gives up at one that is not declared.
-    if text.contains("stream:") && lacks("stream") {
+    if PREFIX.find(text.as_bytes()).is_some() && lacks("stream") {
         let _ = write!(declaration, " xmlns:stream='{}'", ns::STREAMS);
     }
     let name_end = text
