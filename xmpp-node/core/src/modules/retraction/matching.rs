@@ -2,7 +2,9 @@
 //!
 //! Version 0.4 of XEP-0424 names the `id` of the original, or in a room its `stanza-id`. Version 0.3 names its `origin-id`.
 
-use memchr::memmem;
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
 use serde::{Deserialize, Serialize};
 
 use super::versions::Version;
@@ -108,11 +110,15 @@ impl Author {
 
 /// The id that a stanza retracts, if it is a retraction.
 pub(super) fn target(stanza: &RoutedStanza) -> Option<String> {
-    // Most stanzas do not contain this text, and need not be parsed.
+    // Most stanzas do not contain this text, and need not be parsed. Preparing the search takes
+    // longer than searching a short message.
+    static NAMESPACE: LazyLock<Finder<'static>> =
+        LazyLock::new(|| Finder::new("urn:xmpp:message-retract:"));
+
     if stanza.kind != Kind::Message || !stanza.answerable {
         return None;
     }
-    memmem::find(&stanza.bytes, b"urn:xmpp:message-retract:")?;
+    NAMESPACE.find(&stanza.bytes)?;
     id_of(&stanza.children().find(is_retraction)?)
 }
 
