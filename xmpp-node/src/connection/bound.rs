@@ -9,7 +9,7 @@ use tracing::debug;
 use xmpp_core::error::{StanzaCondition, StreamError};
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, SessionId, StanzaPacker};
-use xmpp_core::stanza::Stanza;
+use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
@@ -301,7 +301,7 @@ impl Bound {
                 true => 0,
                 false => context.applied.router().fan_out_of_leaving(&self.name),
             };
-            if let Some(turn) = Turn::ask(&context.turns, "", fan_out, None) {
+            if let Some(turn) = Turn::ask(&context.turns, "", Kind::Presence, fan_out, None) {
                 self.turn = turn;
                 self.turn.come().await;
             }

@@ -8,13 +8,15 @@
 //! that exceeds it by itself is under way alone. Nothing is refused, and other streams do not wait.
 //!
 //! Rooms take turns too: of the streams that wait for one room, only the first stands in the node's line. So somebody who enters a
-//! small conference does not wait behind the hundreds who enter a large one.
+//! small conference does not wait behind the hundreds who enter a large one. Their presences get only
+//! half of [`FAN_OUT`], so other rooms usually find space at once, and fewer deliveries precede theirs.
 
 use std::sync::Arc;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Mutex, Semaphore};
+use xmpp_core::stanza::Kind;
 
 use crate::replication::meter::{Claim, Permits};
 use crate::replication::proposals::FAN_OUT;
@@ -23,34 +25,52 @@ use crate::replication::proposals::FAN_OUT;
 const SMALL: usize = 32;
 /// The rooms share so many lines by a hash of their JIDs, so that no line has to be made or forgotten.
 const LINES: usize = 1024;
+/// The part of [`FAN_OUT`] that the presences of one room can have.
+const PRESENCES: usize = FAN_OUT / 2;
 
 /// What is left of [`FAN_OUT`], and who waits for it.
 #[derive(Debug)]
 pub struct Turns {
     left: Arc<Semaphore>,
-    lines: Box<[Mutex<()>]>,
+    lines: Box<[Line]>,
+}
+
+#[derive(Debug)]
+struct Line {
+    first: Mutex<()>,
+    presences: Arc<Semaphore>,
 }
 
 impl Default for Turns {
     fn default() -> Self {
+        let line = |_| Line {
+            first: Mutex::default(),
+            presences: Arc::new(Semaphore::new(PRESENCES)),
+        };
         Self {
             left: Arc::new(Semaphore::new(FAN_OUT)),
-            lines: (0..LINES).map(|_| Mutex::default()).collect(),
+            lines: (0..LINES).map(line).collect(),
         }
     }
 }
 
 impl Turns {
     /// Waits for a part of [`FAN_OUT`], if the command needs one.
-    async fn acquire(self: Arc<Self>, line: usize, fan_out: usize) -> Option<OwnedSemaphorePermit> {
+    async fn acquire(self: Arc<Self>, line: usize, kind: Kind, fan_out: usize) -> Permits {
+        let (line, mut permits) = (&self.lines[line], Permits::default());
         if !is_large(fan_out) {
-            return None;
+            return permits;
         }
-        let _first = self.lines[line].lock().await;
-        Arc::clone(&self.left)
-            .acquire_many_owned(fan_out.min(FAN_OUT) as u32)
-            .await
-            .ok()
+
+        let take = |window: &Arc<Semaphore>, size: usize| {
+            Arc::clone(window).acquire_many_owned(fan_out.min(size) as u32)
+        };
+        if kind == Kind::Presence {
+            permits.extend(take(&line.presences, PRESENCES).await.ok());
+        }
+        let _first = line.first.lock().await;
+        permits.extend(take(&self.left, FAN_OUT).await.ok());
+        permits
     }
 }
 
@@ -77,6 +97,7 @@ impl Turn {
     pub(super) fn ask(
         turns: &Arc<Turns>,
         room: &str,
+        kind: Kind,
         fan_out: usize,
         claim: Option<Claim>,
     ) -> Option<Self> {
@@ -89,12 +110,10 @@ impl Turn {
             Arc::clone(turns),
             crc32fast::hash(room.as_bytes()) as usize % LINES,
         );
-        let room = move || Arc::clone(&turns).acquire(line, fan_out);
+        let room = move || Arc::clone(&turns).acquire(line, kind, fan_out);
         let mut permits = match claim {
-            Some(claim) => claim.acquire(room).boxed(),
-            None => room()
-                .map(|it| it.map(Permits::from).unwrap_or_default())
-                .boxed(),
+            Some(claim) => claim.acquire(line, room).boxed(),
+            None => room().boxed(),
         };
         Some(
             (&mut permits)
@@ -134,11 +153,14 @@ mod tests {
     #[test]
     fn large_commands_wait_in_order_and_small_ones_never() {
         let turns = Arc::default();
-        let large = |stanzas| Turn::ask(&turns, "hall", stanzas, None).expect("large");
+        let large =
+            |stanzas| Turn::ask(&turns, "hall", Kind::Message, stanzas, None).expect("large");
         let (mut first, mut huge) = (large(1000), large(10 * FAN_OUT));
         assert!(comes(&mut first) && !comes(&mut huge));
         let mut last = large(1000);
-        assert!(!comes(&mut last) && Turn::ask(&turns, "hall", SMALL, None).is_none());
+        assert!(
+            !comes(&mut last) && Turn::ask(&turns, "hall", Kind::Message, SMALL, None).is_none()
+        );
         drop(first.take());
         assert!(!comes(&mut last) && comes(&mut huge));
         drop(huge);
@@ -146,10 +168,21 @@ mod tests {
     }
 
     #[test]
+    fn a_crowd_that_enters_leaves_space_for_other_rooms_and_for_messages() {
+        let turns = Arc::default();
+        let ask = |room, kind| Turn::ask(&turns, room, kind, 1000, None).expect("large");
+        let crowd = ["hall"; 100].map(|room| ask(room, Kind::Presence));
+        assert_eq!(crowd.iter().filter(|it| !it.is_later()).count(), 2);
+
+        let others = [ask("office", Kind::Presence), ask("hall", Kind::Message)];
+        assert!(!others.iter().any(Turn::is_later));
+    }
+
+    #[test]
     fn another_room_waits_behind_one_of_a_crowd() {
         let turns = Arc::default();
         let wait = |room| {
-            let mut turn = Turn::ask(&turns, room, FAN_OUT, None).expect("large");
+            let mut turn = Turn::ask(&turns, room, Kind::Message, FAN_OUT, None).expect("large");
             comes(&mut turn);
             turn
         };

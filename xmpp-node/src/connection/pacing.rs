@@ -35,6 +35,7 @@ pub(crate) fn pace(
     let turn = Turn::ask(
         &context.turns,
         main_room.unwrap_or_default(),
+        stanza.kind,
         fan_out,
         claim,
     );

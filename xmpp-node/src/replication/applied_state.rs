@@ -260,7 +260,7 @@ impl AppliedState {
             let observer: &mut dyn Observer = match self.last_request() {
                 // The entries from before this run are no current load.
                 0 => &mut (),
-                _ => &mut Metering::new(&self.meter, self.run.node),
+                _ => &mut Metering::new(&self.meter, self.run.node, &router),
             };
             for (index, batch) in entries {
                 if let Some(batch) = batch {

@@ -7,13 +7,16 @@
 //! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
 //! - The measured cost is taken from the sender's token bucket. A sender whose bucket is empty is *throttled*.
 //! - Throttled senders take turns in the slow [lane], which has a quarter of a thread.
+//! - Users and programs may exceed that quarter while others have no [demand].
 //! - Streams that parse or write large stanzas take turns too ([bulk]).
 //!
 //! Bounds: one [`Account`] for each local sender, and for each sender that was recently active.
 
 mod account;
 mod bulk;
+mod claim;
 mod cost;
+mod demand;
 mod distance;
 mod lane;
 mod rate;
@@ -30,11 +33,13 @@ use tokio::time::Instant;
 use xmpp_core::modules::{federation, jitsi};
 use xmpp_core::router::{Router, Session, SessionId};
 
+pub(crate) use account::Account;
 use account::Class;
-pub(crate) use account::{Account, Claim, Permits};
 use bulk::Bulk;
 pub(crate) use bulk::LARGE_STANZA;
+pub(crate) use claim::{Claim, Permits};
 pub(crate) use cost::Cost;
+use demand::Demand;
 use distance::Distance;
 use lane::Lane;
 
@@ -52,6 +57,7 @@ pub struct Meter {
 #[derive(Debug)]
 struct Shared {
     lane: Lane,
+    demand: Demand,
     distance: Distance,
     /// The window of all guests that are not throttled. Anybody can have hundreds of them.
     guests: Arc<Semaphore>,
@@ -74,6 +80,7 @@ impl Default for Meter {
         Self {
             shared: Arc::new(Shared {
                 lane: Lane::new(),
+                demand: Demand::new(),
                 distance: Distance::new(),
                 guests: Arc::new(Semaphore::new(cost::GUEST_WINDOW as usize)),
                 guest_query: Arc::new(Semaphore::new(1)),
@@ -122,6 +129,14 @@ impl Meter {
         let sender = sender_of(router.session(session)?);
         let known = lock(&self.accounts).senders.get(&*sender).cloned();
         Some(known.unwrap_or_else(|| self.open(router, &sender)))
+    }
+
+    /// Lends no capacity while the stores are behind. Others would wait for their queries, and a
+    /// full journal refuses messages.
+    pub(crate) fn observe_journal(&self, used: u64, limit: u64, now: Instant) {
+        if used > limit / 4 {
+            self.shared.demand.reserve_all(now);
+        }
     }
 
     /// Lets the recorded times decay, and forgets idle senders. It does so at most once in [`SWEEP`].

@@ -1,18 +1,20 @@
 //! Charges the time of each command to its sender.
 //!
 //! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU clock needs a system call, so it is read
-//! only after each [`CHECK`], and bounds what the other clock has measured.
+//! only after a [`LONG`] command or each [`CHECK`], and bounds what the other clock has measured.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
+use xmpp_core::modules::store;
 use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
 
 use crate::replication::meter::{Account, Cost, Meter};
 
-const CHECK: Duration = Duration::from_micros(200);
+const LONG: Duration = Duration::from_micros(200);
+const CHECK: Duration = Duration::from_millis(1);
 
 /// Observes entries that one thread applies without a pause.
 pub(super) struct Metering<'a> {
@@ -34,9 +36,12 @@ struct Running {
 }
 
 impl<'a> Metering<'a> {
-    pub(super) fn new(meter: &'a Meter, node: u64) -> Self {
+    pub(super) fn new(meter: &'a Meter, node: u64, router: &Router) -> Self {
         let now = Instant::now();
         meter.sweep(now);
+        let journal = store::budget(router);
+        meter.observe_journal(journal.used, journal.limit, now);
+
         Self {
             meter,
             node,
@@ -79,7 +84,7 @@ impl Observer for Metering<'_> {
         };
         let now = Instant::now();
         let mut time = now - running.began;
-        if now - self.checked.0 > CHECK {
+        if time > LONG || now - self.checked.0 > CHECK {
             let (_, before) = std::mem::replace(&mut self.checked, (now, cpu_time()));
             time = time.min(self.checked.1.saturating_sub(before));
         }

@@ -5,12 +5,13 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, Stanza};
 
+use super::claim::{Claim, Standing};
 use super::cost::{Cost, Estimate, WIDE_WINDOW, WINDOW, is_for_server};
-use super::rate::Rate;
+use super::rate::{Rate, next_round};
 use super::{Shared, lock};
 use crate::runtime::token_bucket::TokenBucket;
 
@@ -20,8 +21,8 @@ pub(crate) struct Account {
     pub(super) class: Class,
     /// The account of a guest's address, or of all remote domains.
     origin: Option<Arc<Self>>,
-    shared: Arc<Shared>,
-    window: Arc<Semaphore>,
+    pub(super) shared: Arc<Shared>,
+    pub(super) window: Arc<Semaphore>,
     /// Its one query of the store. Most senders never need it.
     query: OnceLock<Arc<Semaphore>>,
     /// Whether the last command left a debt. Busy programs look only at this.
@@ -34,6 +35,17 @@ struct Usage {
     bucket: TokenBucket,
     /// Recent CPU time. That of a guest is recorded at its origin.
     used: Duration,
+    /// The cost of its recent stanzas. It rises at once, and falls slowly.
+    per_stanza: Duration,
+}
+
+/// What is left in a bucket.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Balance {
+    Ample,
+    /// Less than half.
+    Low,
+    Debt,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,6 +101,7 @@ impl Account {
             usage: Mutex::new(Usage {
                 bucket: TokenBucket::full(Instant::now()),
                 used: Duration::ZERO,
+                per_stanza: Duration::ZERO,
             }),
         }
     }
@@ -112,18 +125,48 @@ impl Account {
         Claim {
             account: Arc::clone(self),
             estimate,
-            is_throttled: !self.wait(estimate).is_zero(),
+            standing: self.standing(estimate, distance),
             part: (estimate.micros / distance).min(self.class.window()),
         }
     }
 
+    fn standing(&self, estimate: Estimate, distance: u32) -> Standing {
+        if self.wait(estimate).is_zero() {
+            return Standing::WithinShare;
+        }
+        let measured = lock(&self.usage).per_stanza;
+        if !self.may_borrow() || !self.shared.demand.lends(measured, Instant::now()) {
+            return Standing::Throttled;
+        }
+
+        // All borrowers together have the window of a program, if their stanzas have proved cheap.
+        let estimated = estimate.micros / (WIDE_WINDOW / WINDOW);
+        let measured = u32::try_from(measured.as_micros()).unwrap_or(u32::MAX);
+        Standing::Borrowing(estimated.max(measured).div_ceil(distance))
+    }
+
+    /// Anybody can be a guest or a remote domain, so those never get more than the slow lane.
+    fn may_borrow(&self) -> bool {
+        matches!(self.class, Class::User | Class::Program)
+    }
+
     /// Pays for a command that this node has proposed, or `other_node`.
     pub(crate) fn charge(&self, cost: Cost, other_node: Option<u64>, now: Instant) {
-        let in_debt = self.pay(cost, now);
+        let Shared { lane, demand, .. } = &*self.shared;
+        let balance = self.pay(cost, now);
+
+        // A busy user is in and out of debt, and must not take the idle capacity from itself.
+        if balance == Balance::Ample || !self.may_borrow() {
+            demand.reserve(cost.total(), now);
+        } else if demand.lends(cost.per_stanza(), now) {
+            return;
+        }
+
         // The slow lane bounds a throttled remote domain. It must not get all others throttled.
+        let in_debt = balance == Balance::Debt;
         let origin = self.origin.as_ref().filter(|_| self.is_guest() || !in_debt);
-        if origin.is_some_and(|it| it.pay(cost, now)) || in_debt {
-            self.shared.lane.charge(cost.total(), other_node, now);
+        if origin.is_some_and(|it| it.pay(cost, now) == Balance::Debt) || in_debt {
+            lane.charge(cost.total(), other_node, now);
         }
     }
 
@@ -135,7 +178,7 @@ impl Account {
             false => self.queries(1),
         };
         loop {
-            if let Some(lane) = self.throttle(Estimate::REQUEST).await {
+            if let Some(lane) = self.throttle(Estimate::REQUEST, WINDOW, 0).await {
                 return [None, Some(lane)];
             }
             let place = Arc::clone(query).acquire_owned().await.ok();
@@ -161,7 +204,7 @@ impl Account {
     }
 
     /// The window that it shares with all guests, or with all remote domains.
-    fn common_window(&self) -> Option<&Arc<Semaphore>> {
+    pub(super) fn common_window(&self) -> Option<&Arc<Semaphore>> {
         match self.is_guest() {
             true => Some(&self.shared.guests),
             false => self.origin.as_ref().map(|it| &it.window),
@@ -172,25 +215,26 @@ impl Account {
         self.class == Class::Program
     }
 
-    /// If the sender is throttled, waits for its turn in the slow lane, or until its bucket has refilled.
-    async fn throttle(&self, estimate: Estimate) -> Option<OwnedSemaphorePermit> {
+    /// If the sender is throttled, waits for a `part` of the slow lane, or until its bucket has refilled.
+    pub(super) async fn throttle(
+        &self,
+        estimate: Estimate,
+        part: u32,
+        line: usize,
+    ) -> Option<OwnedSemaphorePermit> {
         if self.wait(estimate).is_zero() {
             return None;
         }
         let refilled = async {
             // Other sessions may add to the debt meanwhile.
             while let Some(wait) = Some(self.wait(estimate)).filter(|it| !it.is_zero()) {
-                sleep(wait).await;
+                sleep_until(next_round(Instant::now() + wait)).await;
             }
         };
-        let micros = if estimate.is_request {
-            WINDOW
-        } else {
-            estimate.micros
-        };
+        let line = self.origin.is_some().then_some(line);
         tokio::select! {
             biased;
-            permit = self.shared.lane.enter(micros, self.origin.is_some()) => permit,
+            permit = self.shared.lane.enter(part, line) => permit,
             () = refilled => None,
         }
     }
@@ -206,8 +250,7 @@ impl Account {
         usage.used > NOTABLE || usage.bucket.full_at() > now
     }
 
-    /// Returns whether the bucket is in debt afterwards.
-    fn pay(&self, cost: Cost, now: Instant) -> bool {
+    fn pay(&self, cost: Cost, now: Instant) -> Balance {
         let (work, shown) = match self.class {
             Class::User | Class::Origin | Class::Remote => (cost.total(), cost.time),
             Class::Guest(_) | Class::AllRemote => (cost.total(), Duration::ZERO),
@@ -216,110 +259,29 @@ impl Account {
         let (mut usage, rate) = (lock(&self.usage), self.class.rate());
         usage.used += shown;
         rate.charge(&mut usage.bucket, work, now);
-        let in_debt = !rate.wait(&usage.bucket, Duration::ZERO, now).is_zero();
-        self.in_debt.store(in_debt, Ordering::Relaxed);
-        in_debt
+
+        let has = |work| rate.wait(&usage.bucket, work, now).is_zero();
+        let balance = match has(rate.burst / 2) {
+            true => Balance::Ample,
+            false if has(Duration::ZERO) => Balance::Low,
+            false => Balance::Debt,
+        };
+        if balance != Balance::Ample {
+            usage.per_stanza = cost.per_stanza().max(usage.per_stanza * 7 / 8);
+        }
+        self.in_debt
+            .store(balance == Balance::Debt, Ordering::Relaxed);
+        balance
     }
 
     /// How long it takes until the sender can afford a stanza.
-    fn wait(&self, estimate: Estimate) -> Duration {
+    pub(super) fn wait(&self, estimate: Estimate) -> Duration {
         let work = Duration::from_micros(estimate.micros.into());
         let bucket = lock(&self.usage).bucket;
         let own = self.class.rate().wait(&bucket, work, Instant::now());
         self.origin
             .as_ref()
             .map_or(own, |it| own.max(it.wait(estimate)))
-    }
-}
-
-/// What a stanza needs before it is proposed.
-pub(crate) struct Claim {
-    account: Arc<Account>,
-    estimate: Estimate,
-    is_throttled: bool,
-    /// Its part of the windows.
-    part: u32,
-}
-
-impl Claim {
-    pub(crate) fn is_throttled(&self) -> bool {
-        self.is_throttled
-    }
-
-    /// The permits, if they are free and the sender is not throttled.
-    pub(crate) fn try_acquire(&self) -> Option<Permits> {
-        if self.is_throttled {
-            return None;
-        }
-        let take = |window| {
-            Arc::<Semaphore>::clone(window)
-                .try_acquire_many_owned(self.part)
-                .ok()
-        };
-        let mut permits = Permits::from(take(&self.account.window)?);
-        if let Some(common) = self.account.common_window() {
-            permits.extend([take(common)?]);
-        }
-        Some(permits)
-    }
-
-    /// Waits for the permits, and for the turn in a `room`. The common window comes last, so that nobody holds it while waiting.
-    pub(crate) async fn acquire<F: Future<Output = Option<OwnedSemaphorePermit>>>(
-        self,
-        room: impl Fn() -> F,
-    ) -> Permits {
-        let take = |window| Arc::<Semaphore>::clone(window).acquire_many_owned(self.part);
-        let own = take(&self.account.window).await.ok();
-        loop {
-            let lane = self.account.throttle(self.estimate).await;
-            let room = room().await;
-            let common = match self.account.common_window().filter(|_| lane.is_none()) {
-                Some(window) => take(window).await.ok(),
-                None => None,
-            };
-            // The bucket may have been emptied during these waits.
-            if lane.is_some() || self.account.wait(self.estimate).is_zero() {
-                return Permits([own, lane, room, common].into_iter().flatten().collect());
-            }
-        }
-    }
-}
-
-/// Parts of windows, which are kept until their command is applied. There is one permit for each window.
-#[derive(Debug, Default)]
-pub(crate) struct Permits(Vec<OwnedSemaphorePermit>);
-
-impl Permits {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(crate) fn merge(&mut self, other: Self) {
-        match self.is_empty() {
-            true => *self = other,
-            false => self.extend(other.0),
-        }
-    }
-}
-
-impl From<OwnedSemaphorePermit> for Permits {
-    fn from(permit: OwnedSemaphorePermit) -> Self {
-        Self(vec![permit])
-    }
-}
-
-impl Extend<OwnedSemaphorePermit> for Permits {
-    fn extend<T: IntoIterator<Item = OwnedSemaphorePermit>>(&mut self, permits: T) {
-        for new in permits {
-            match self
-                .0
-                .iter_mut()
-                .find(|it| Arc::ptr_eq(it.semaphore(), new.semaphore()))
-            {
-                Some(held) => held.merge(new),
-                None => self.0.push(new),
-            }
-        }
     }
 }
 

@@ -106,6 +106,11 @@ impl Cost {
         self.time + Duration::from_micros(micros)
     }
 
+    /// The same for one of its stanzas.
+    pub(super) fn per_stanza(self) -> Duration {
+        self.total() / self.stanzas.max(1)
+    }
+
     /// The time that ordinary stanzas would not have taken.
     pub(super) fn excess(self) -> Duration {
         let ordinary = Duration::from_micros(REQUEST.into()) * self.stanzas.max(1);

@@ -4,7 +4,16 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::runtime::ticks;
 use crate::runtime::token_bucket::TokenBucket;
+
+const ROUND: Duration = Duration::from_millis(20);
+
+/// When a sender continues that can pay again at this time. Throttled senders of all nodes continue
+/// together, so that their stanzas share log entries and writes as those of other busy senders do.
+pub(super) fn next_round(time: Instant) -> Instant {
+    ticks::last_before(time + ROUND, ROUND)
+}
 
 /// How a bucket fills.
 #[derive(Debug, Clone, Copy)]

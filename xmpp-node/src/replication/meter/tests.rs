@@ -1,8 +1,10 @@
 //! Senders that never pause, on simulated time.
 
+mod lending;
+
 use std::cell::Cell;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use tokio::time::{sleep, timeout};
 
 use super::cost::Estimate;
@@ -21,7 +23,21 @@ fn request(account: &Arc<Account>) -> Claim {
     account.claim(Estimate::REQUEST, Duration::ZERO)
 }
 
-/// The percentage of the time that each stream gets for requests of 10 ms. `elsewhere` are nodes whose lanes are in use too.
+async fn turn(claim: Claim, room: usize) -> Permits {
+    claim.acquire(room, async || Permits::default()).await
+}
+
+/// A user at another node sends a short message in each interval.
+async fn bystander(meter: &Meter, interval: Duration) {
+    let account = meter.open_as("bystander@a", Class::User);
+    loop {
+        account.charge(cost(MS / 50), Some(9), Instant::now());
+        sleep(interval).await;
+    }
+}
+
+/// The percentage of the time that each stream gets for requests of 10 ms, beside a bystander.
+/// `elsewhere` are nodes whose lanes are in use too.
 async fn shares(meter: &Meter, streams: &[(String, Class)], elsewhere: &[u64]) -> Vec<f64> {
     let counts = vec![Cell::new(0.0); streams.len()];
     let floods = streams
@@ -30,7 +46,7 @@ async fn shares(meter: &Meter, streams: &[(String, Class)], elsewhere: &[u64]) -
         .map(async |((name, class), count)| {
             let account = meter.open_as(name, *class);
             loop {
-                let _permits = request(&account).acquire(async || None).await;
+                let _permits = turn(request(&account), 0).await;
                 sleep(MS).await;
                 for node in elsewhere {
                     account.charge(cost(MS), Some(*node), Instant::now());
@@ -39,7 +55,8 @@ async fn shares(meter: &Meter, streams: &[(String, Class)], elsewhere: &[u64]) -
                 count.set(count.get() + 0.01);
             }
         });
-    let _ = timeout(Duration::from_secs(100), join_all(floods)).await;
+    let all = join(bystander(meter, 500 * MS), join_all(floods));
+    let _ = timeout(Duration::from_secs(100), all).await;
     counts.iter().map(Cell::get).collect()
 }
 
@@ -160,4 +177,28 @@ async fn each_user_and_all_guests_together_have_one_query_under_way() {
         assert_eq!(turn.is_ok(), begins, "{name}");
         held.push(turn);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_throttled_guest_waits_behind_one_of_the_crowd_in_another_room() {
+    let (meter, served) = (Meter::default(), Cell::new(0));
+    let enter = async |number: usize| {
+        let account = meter.open_as(&format!("{number}@a"), Class::Guest(7));
+        account.charge(cost(20 * MS), None, Instant::now());
+        let _permits = turn(request(&account), number / 20).await;
+        sleep(MS).await;
+        served.replace(served.get() + 1)
+    };
+    assert_eq!(join_all((0..=20).map(&enter)).await[20], 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_lane_pauses_after_a_long_command_of_another_node() {
+    let account = Meter::default().open_as("eve@a", Class::User);
+    let began = Instant::now();
+    account.charge(cost(60 * MS), Some(2), began);
+    assert!(request(&account).try_acquire().is_none());
+
+    turn(request(&account), 0).await;
+    assert_eq!(began.elapsed(), 60 * MS);
 }
