@@ -15,9 +15,11 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use self::claims::{NOT_WRITTEN, Namespaces};
+use self::requests::Requests;
 use self::revocation::Revoked;
 use super::retention::bridge_of;
-use super::{ReconcileContext, ReconcileError, Reconciler, Result};
+use super::settings::Driver;
+use super::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::crd::{BridgeLimitsSpec, XmppBridge};
 use crate::keyring;
 use crate::report::claims::ClaimFindings;
@@ -38,7 +40,7 @@ pub(super) struct BridgesResult {
     pub(super) rotating: BTreeMap<String, Timestamp>,
     /// The state of the `XmppBridge`s.
     pub(super) claims: ClaimFindings,
-    /// A bridge was added, changed or removed.
+    /// A revoked secret was discarded.
     pub(super) changed: bool,
 }
 
@@ -61,6 +63,7 @@ impl Reconciler {
     pub(super) async fn reconcile_bridges(
         &self,
         ctx: &ReconcileContext<'_>,
+        done: &mut Done,
     ) -> Result<BridgesResult> {
         // Without a record, a decision would not last. Such a cluster does not count as started.
         let read = match ctx
@@ -91,7 +94,9 @@ impl Reconciler {
         }
         pass.wanted.retain(|name, _| !revoked.contains_key(name));
 
-        self.send_bridges(ctx, &mut pass).await?;
+        Driver::new(self, ctx, done)
+            .drive(Some(Requests::new(&mut pass)))
+            .await?;
         self.record_holders(ctx, &mut pass).await?;
         if pass.is_applied {
             self.discard_all(&revoked, &mut pass).await;

@@ -21,8 +21,6 @@ pub(super) struct Memory {
 /// The memory of one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Remembered {
-    /// Hash of wanted and existing bridges when they were last found equal.
-    pub(super) reconciled_bridges: Option<u64>,
     /// The caches of the settings, by topic.
     pub(super) settings: BTreeMap<&'static str, Cache>,
     /// The recent trials of directories.
@@ -44,7 +42,6 @@ pub(super) struct Remembered {
 impl Remembered {
     /// Forgets what the cluster's state was found to have.
     pub(super) fn forget_state(&mut self) {
-        self.reconciled_bridges = None;
         self.settings.clear();
     }
 }

@@ -29,7 +29,7 @@ use xmpp_node_api::status::NodeStatus;
 
 pub(super) use self::chat::outgoing_ports;
 pub(super) use self::domains::Trials;
-use self::run::Run;
+pub(super) use self::run::Run;
 use super::{Done, ReconcileContext, Reconciler, Result};
 use crate::model::Verdict;
 use crate::report::UsersState;
@@ -37,7 +37,7 @@ use crate::settings::domains::Fault;
 use crate::settings::grants::Grants;
 
 /// One topic of the spec, for one reconciliation.
-trait Setting: Send {
+pub(super) trait Setting: Send {
     /// Its key in the operator's memory.
     const NAME: &str;
     /// The cluster level below which nothing is sent.
@@ -56,7 +56,7 @@ trait Setting: Send {
 }
 
 /// How far the driver has got with a topic.
-enum State<'a> {
+pub(super) enum State<'a> {
     NoLeader,
     /// The level of this leader's cluster is too low.
     TooEarly(&'a NodeStatus),
@@ -89,7 +89,8 @@ pub(super) struct Results {
     grants: Grants,
 }
 
-struct Driver<'a> {
+/// Runs topics.
+pub(super) struct Driver<'a> {
     reconciler: &'a Reconciler,
     ctx: &'a ReconcileContext<'a>,
     done: &'a mut Done,
@@ -100,19 +101,13 @@ struct Driver<'a> {
 }
 
 impl Reconciler {
-    /// *Writes.* Runs all topics. Each comes after those that create what it refers to.
+    /// *Writes.* Runs the topics that follow the bridges, each after those that it refers to.
     pub(super) async fn reconcile_settings(
         &self,
         ctx: &ReconcileContext<'_>,
         done: &mut Done,
     ) -> Result<()> {
-        let mut driver = Driver {
-            reconciler: self,
-            ctx,
-            done,
-            inputs: shared_inputs(ctx),
-            notes: BTreeMap::new(),
-        };
+        let mut driver = Driver::new(self, ctx, done);
 
         driver.drive(grants::Review::read(ctx, None)).await?;
         let grants = driver.done.settings.grants.clone();
@@ -142,8 +137,22 @@ impl Reconciler {
 }
 
 impl<'a> Driver<'a> {
+    pub(super) fn new(
+        reconciler: &'a Reconciler,
+        ctx: &'a ReconcileContext<'a>,
+        done: &'a mut Done,
+    ) -> Self {
+        Self {
+            reconciler,
+            ctx,
+            done,
+            inputs: shared_inputs(ctx),
+            notes: BTreeMap::new(),
+        }
+    }
+
     /// Runs a topic, unless it has nothing to do. Returns whether it has changed the cluster.
-    async fn drive<S: Setting>(&mut self, setting: Option<S>) -> Result<bool> {
+    pub(super) async fn drive<S: Setting>(&mut self, setting: Option<S>) -> Result<bool> {
         let Some(mut setting) = setting else {
             self.take_cache(S::NAME);
             return Ok(false);
@@ -242,7 +251,7 @@ fn shared_inputs(ctx: &ReconcileContext<'_>) -> u64 {
     ))
 }
 
-fn hash(value: &impl Hash) -> u64 {
+pub(super) fn hash(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()

@@ -1,7 +1,6 @@
 //! Sends the leader the requests that add, change and remove bridges.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use jiff::Timestamp;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, call};
@@ -11,108 +10,72 @@ use xmpp_node_client::admin::ClientError;
 use super::Pass;
 use crate::api::NewEvent;
 use crate::crd::XmppCluster;
-use crate::reconcile::memory::Remembered;
-use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::bridges::{Wanted, changes};
+use crate::reconcile::settings::{Results, Run, Setting, State, hash};
+use crate::reconcile::{ReconcileContext, ReconcileError, Result};
+use crate::settings::bridges::changes;
 
-impl Reconciler {
-    /// *Writes.* Makes the cluster's bridges the wanted ones, and notes their generations.
-    pub(super) async fn send_bridges(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        pass: &mut Pass,
-    ) -> Result<()> {
-        let Some(leader) = ctx.started_leader() else {
-            return Ok(());
-        };
-        let both = hash(&pass.wanted, leader);
-        let known = |memory: &mut Remembered| memory.reconciled_bridges == Some(both);
-        if self.memory.of(ctx.cluster, known) {
-            pass.is_applied = true;
-            return Ok(());
+/// Makes the cluster's bridges the wanted ones, and notes their generations.
+pub(super) struct Requests<'a> {
+    pass: &'a mut Pass,
+    is_postponed: bool,
+}
+
+impl<'a> Requests<'a> {
+    pub(super) const fn new(pass: &'a mut Pass) -> Self {
+        Self {
+            pass,
+            is_postponed: false,
         }
+    }
+}
 
-        // The hash does not cover what this step changes, so an edit that is reverted at once would
-        // look as if nothing had changed.
-        self.memory
-            .of(ctx.cluster, |memory| memory.reconciled_bridges = None);
-        let held = ctx
-            .request(&leader.name, call::ListBridges { reveal: true })
-            .await?;
+impl Setting for Requests<'_> {
+    const NAME: &'static str = "bridges";
+    const LEVEL: u16 = 0;
+
+    fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        Some(hash(&self.pass.wanted))
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let (ctx, pass) = (run.ctx, &mut *self.pass);
+        let held = run.request(call::ListBridges { reveal: true }).await?;
         let changes = changes(&pass.wanted, &held, &rotating(ctx.resource), ctx.now);
+        run.is_unfinished = !changes.requests.is_empty() || !changes.rotating.is_empty();
+
         // A leader that is still replaying its log shows secrets that it has long replaced.
-        if changes.replaces && !leader.ready.ok {
+        if changes.replaces && !run.leader.ready.ok {
+            (self.is_postponed, run.is_unfinished) = (true, true);
             return Ok(());
         }
-
         for request in &changes.requests {
-            self.send_bridge(ctx, leader, request, pass).await?;
+            send(run, request, pass).await?;
         }
-        pass.is_applied = true;
 
         for (name, generation) in changes.generations {
-            pass.holder(&name).generation = Some(generation);
-            pass.wanted
-                .entry(name)
-                .and_modify(|it| it.own_from = generation);
-        }
-        if changes.requests.is_empty() && changes.rotating.is_empty() {
-            let both = hash(&pass.wanted, leader);
-            self.memory
-                .of(ctx.cluster, |memory| memory.reconciled_bridges = Some(both));
+            let before = pass.holder(&name).generation.replace(generation);
+            run.is_unfinished |= before != Some(generation);
         }
         pass.result.rotating = changes.rotating;
         Ok(())
     }
 
-    async fn send_bridge(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        leader: &NodeStatus,
-        request: &Request,
-        pass: &mut Pass,
-    ) -> Result<()> {
-        let name = bridge_of(request);
-        let Err(failure) = ctx.ask(&leader.name, request).await else {
-            pass.result.changed = true;
-            self.access
-                .publish(ctx.resource, event_of(request.name(), name))
-                .await;
-            return Ok(());
-        };
-
-        // What an application asks for must not fail the cluster's reconciliation.
-        let is_asked =
-            pass.is_of_namespace(&name) && !matches!(request, Request::RemoveBridge { .. });
-        match &failure {
-            ReconcileError::Member {
-                error: ClientError::Refused(error),
-                ..
-            } if is_of_bridge(error) || (is_asked && !failure.is_race()) => {
-                pass.fault(&name, ("ClusterRefused", error.to_string()));
-                Ok(())
-            }
-            _ => Err(failure),
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, _: &mut Results) {
+        match state {
+            State::Changed | State::Unchanged => self.pass.is_applied = !self.is_postponed,
+            // Only the status knows when a rotation began.
+            State::Failed(_) => self.pass.result.rotating = rotating(ctx.resource),
+            State::NoLeader | State::TooEarly(_) => {}
         }
     }
 }
 
 async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<()> {
     let name = bridge_of(request);
-    let failure = match run.ctx.ask(&run.leader.name, request).await {
-        Err(failure) => failure,
-        Ok(response) => {
-            // The next reconciliation may be unable to read the secret, and must not doubt it.
-            if let Response::Bridge(bridge) = response
-                && let Some(new) = bridge.secrets.last()
-            {
-                let own = pass.holder(&name).generation.get_or_insert(new.generation);
-                *own = new.generation.min(*own);
-            }
-            run.changed = true;
-            run.events.push(event_of(request.name(), name));
-            return Ok(());
-        }
+    let Err(failure) = run.ctx.ask(&run.leader.name, request).await else {
+        run.changed = true;
+        run.events.push(event_of(request.name(), name));
+        return Ok(());
     };
 
     // What an application asks for must not fail the cluster's reconciliation.
@@ -127,7 +90,6 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
         }
         _ => Err(failure),
     }
-    hasher.finish()
 }
 
 /// Since when bridges have two accepted secrets, according to the last status.

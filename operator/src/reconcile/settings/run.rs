@@ -14,18 +14,18 @@ use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::settings::domains::Fault;
 
 /// The work of one topic in one reconciliation.
-pub(super) struct Run<'a> {
+pub(in crate::reconcile) struct Run<'a> {
     pub(super) reconciler: &'a Reconciler,
-    pub(super) ctx: &'a ReconcileContext<'a>,
-    pub(super) leader: &'a NodeStatus,
+    pub(in crate::reconcile) ctx: &'a ReconcileContext<'a>,
+    pub(in crate::reconcile) leader: &'a NodeStatus,
     /// The replicated state was changed.
-    pub(super) changed: bool,
+    pub(in crate::reconcile) changed: bool,
     /// The topic must run again, even if its inputs stay the same.
-    pub(super) is_unfinished: bool,
+    pub(in crate::reconcile) is_unfinished: bool,
     pub(super) faults: Vec<Fault>,
     /// The erasures that wait for the level.
     pub(super) held_back: Vec<ErasureTarget>,
-    pub(super) events: Vec<NewEvent>,
+    pub(in crate::reconcile) events: Vec<NewEvent>,
     pub(super) slots: BTreeMap<String, u64>,
     notes: &'a mut BTreeMap<&'static str, Option<String>>,
 }
@@ -58,7 +58,7 @@ impl<'a> Run<'a> {
     }
 
     /// Sends a request without which the topic cannot continue.
-    pub(super) async fn request<C: Call>(&self, call: C) -> Result<C::Response> {
+    pub(in crate::reconcile) async fn request<C: Call>(&self, call: C) -> Result<C::Response> {
         self.ctx.request(&self.leader.name, call).await
     }
 
