@@ -13,6 +13,7 @@
 //!
 //! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers each `<r/>`.
 
+mod entries;
 mod node_failure;
 mod steady;
 

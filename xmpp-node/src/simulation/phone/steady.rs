@@ -7,7 +7,7 @@ use crate::simulation::world::World;
 const MESSAGES: usize = 200;
 
 /// A settled cluster, its leader, and a client on each node, beginning with the leader.
-fn cluster() -> (World, usize, [Client; 3]) {
+pub(super) fn cluster() -> (World, usize, [Client; 3]) {
     let mut world = World::of(1, Some(3), Setup::default());
     for host in &mut world.hosts {
         host.has_slow_syncs = false;
