@@ -1,5 +1,6 @@
 """A sender that causes much work is slowed down, and others pass it (docs/reference/limits.md, "CPU time")."""
 
+import asyncio
 import re
 from pathlib import Path
 
@@ -57,3 +58,22 @@ async def test_another_user_passes_the_requests_of_a_greedy_one_which_are_all_an
         kinds = [(await eve.next()).get("type") for _ in range(151)]
         assert kinds.count("result") == 150 and kinds[-1] == "result"
         assert node.samples()[THROTTLED] > 0
+
+
+async def test_a_greedy_user_is_no_longer_throttled_once_nobody_else_sends(harness: Harness) -> None:
+    async with harness.node() as node:
+        eve = await Stream.user(node, node.user("eve", PASSWORD), PASSWORD)
+        eve.send(private("set", "a" * 120_000))
+        await eve.fence(eve.jid, node.domain)
+
+        async def pauses() -> float:
+            """Sends requests that cost more than a user's whole burst."""
+            before = node.samples()[THROTTLED]
+            eve.send(private("get") * 70)
+            assert [(await eve.next()).get("type") for _ in range(70)] == ["result"] * 70
+            await eve.fence(eve.jid, node.domain)
+            return node.samples()[THROTTLED] - before
+
+        async with asyncio.timeout(3 * CEILING):
+            while await pauses() > 0:
+                pass
