@@ -54,6 +54,8 @@ pub const SESSION: &str = "urn:ietf:params:xml:ns:xmpp-session";
 pub const CHANNEL_BINDING: &str = "urn:xmpp:sasl-cb:0";
 /// Copies of messages for all clients of a user (XEP-0280).
 pub const CARBONS: &str = "urn:xmpp:carbons:2";
+/// Message archive management (XEP-0313).
+pub const MAM: &str = "urn:xmpp:mam:2";
 /// Forwarded stanzas (XEP-0297).
 pub const FORWARD: &str = "urn:xmpp:forward:0";
 /// Hints for the processing of messages (XEP-0334).

@@ -49,6 +49,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{
     Entity, Envelope, Event, Fact, Iq, Message, MessageId, Module, Outcome, Stored, Target,
 };
+use crate::ns::MAM;
 use crate::ns::MODERATE;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, LargeMap, Level, Router,
@@ -57,7 +58,6 @@ use crate::router::{
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::Xml;
 
-const MAM: &str = "urn:xmpp:mam:2";
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
 const SEARCH: &str = "urn:xmpp:fulltext:0";
 const HOUR: u64 = 3_600_000;

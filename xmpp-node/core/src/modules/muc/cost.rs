@@ -11,6 +11,7 @@ use super::{
 };
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
+use crate::ns;
 use crate::router::{Level, Router, SessionId};
 use crate::stanza::{Kind, Stanza};
 
@@ -140,18 +141,32 @@ impl Router {
             };
         };
         match (stanza.kind, nick) {
-            // A room that is empty now may be full when the newcomer enters.
             (Kind::Presence, _) if self.state(THIS).nick(from, room).is_none() => {
-                OCCUPANTS as usize
+                self.fan_out_of_joining(room, from)
             }
             // Each invitation can make a member, which the room announces.
             (Kind::Message, None) if !is("groupchat") && self.is_members_only(room) => {
                 self.state(THIS).size_of_room(room) * INVITATIONS
             }
             (Kind::Presence, _) | (Kind::Message, None) => self.state(THIS).size_of_room(room),
+            // An archive query has the type `set`, but changes nothing.
+            (Kind::Iq, None) if stanza.to_routed().has_child("query", ns::MAM) => 0,
             (Kind::Iq, None) if is("set") => self.state(THIS).size_of_room(room) * CHANGES,
             (Kind::Message | Kind::Iq, _) => 0,
         }
+    }
+
+    /// A room that is empty now may be full when the newcomer enters. If it admits only those on its
+    /// list, that is unlikely to be more than two devices of each.
+    fn fan_out_of_joining(&self, room: BareJid<'_>, from: &Jid) -> usize {
+        let (rooms, full) = (self.state(THIS), OCCUPANTS as usize);
+        let is_listed =
+            |it: &&Room| it.settings.members_only && it.affiliations.contains_key(from.bare_str());
+
+        rooms.get(room).filter(is_listed).map_or(full, |it| {
+            let devices = rooms.size_of_room(room).max(2 * it.affiliations.len());
+            full.min(devices + HISTORY)
+        })
     }
 
     fn is_members_only(&self, room: BareJid<'_>) -> bool {

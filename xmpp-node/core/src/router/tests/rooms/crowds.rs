@@ -158,3 +158,29 @@ fn each_of_a_crowd_is_told_at_once_that_it_has_lost_voice() {
         GUESTS
     );
 }
+
+#[test]
+fn the_login_of_a_member_is_not_estimated_like_a_crowd() {
+    let mut place = Place::with_room(&["ann"]);
+    let fan_out = |place: &Place, text: String| {
+        let stanza = stanza(&text);
+        place.harness.router.fan_out(&stanza)
+    };
+    let join = |user| format!("<presence from='{}' to='{ROOM}/{user}'/>", full(user));
+    let query = |namespace| {
+        let from = full("ann");
+        format!("<iq from='{from}' to='{ROOM}' type='set' id='1'><query xmlns='{namespace}'/></iq>")
+    };
+
+    assert_eq!(fan_out(&place, query("urn:xmpp:mam:2")), 0);
+    assert_eq!(
+        fan_out(&place, query("http://jabber.org/protocol/muc#admin")),
+        100
+    );
+
+    place.administrate("ann", "<item jid='bob@example.test' affiliation='member'/>");
+    assert_eq!(fan_out(&place, join("bob")), 1000);
+    place.configure("ann", &[("membersonly", "1")]);
+    assert_eq!(fan_out(&place, join("bob")), 54);
+    assert_eq!(fan_out(&place, join("cat")), 1000);
+}
