@@ -20,7 +20,7 @@ use crate::router::checksum::checksum_numbers;
 use crate::stanza::{Coalescing, RoutedStanza};
 
 /// The number of items for which an empty queue keeps memory, at most.
-const KEPT_CAPACITY: usize = 16;
+const KEPT_CAPACITY: usize = 4;
 
 /// The bytes of start tags that one look for outdated presences reads. Those of some thousand ordinary stanzas fit.
 const RECENT_BYTES: u32 = 256 << 10;
