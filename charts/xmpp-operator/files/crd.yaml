@@ -3694,7 +3694,7 @@ spec:
               resources:
                 description: |-
                   CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory. The default memory
-                  limit is 1Gi, or 2251Mi with `clients`, and at least the memory request. These defaults follow `expectedUsers`.
+                  limit is 1Gi, or 1900Mi with `clients`, and at least the memory request. These defaults follow `expectedUsers`.
                   A cluster that has served clients with the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
                 nullable: true
                 properties:

@@ -109,7 +109,7 @@ mod tests {
     fn the_default_memory_limit_fits_the_default_size_if_clients_can_connect() {
         for (clients, expected_users, limit) in [
             (None, None, "1Gi"),
-            (Some(json!({ "enabled": true })), None, "2251Mi"),
+            (Some(json!({ "enabled": true })), None, "1900Mi"),
             (Some(json!({ "enabled": true })), Some(1000), "1Gi"),
         ] {
             let spec = json!({ "domain": "example.test", "clients": clients, "expectedUsers": expected_users });

@@ -987,7 +987,7 @@ spec:
           timeoutSeconds: 2
         resources:
           limits:
-            memory: 2251Mi
+            memory: 1900Mi
           requests:
             cpu: 100m
             memory: 128Mi

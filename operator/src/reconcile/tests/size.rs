@@ -22,7 +22,7 @@ fn resources(world: &World) -> Value {
 async fn the_size_changes_resources_and_limits_and_can_be_reverted() {
     let (mut world, member) = started("127.88.0.71").await;
     let before = resources(&world);
-    let small = json!({ "requests": { "cpu": "100m", "memory": "128Mi" }, "limits": { "memory": "2251Mi" } });
+    let small = json!({ "requests": { "cpu": "100m", "memory": "128Mi" }, "limits": { "memory": "1900Mi" } });
     assert_eq!(before, small);
 
     let asked = json!({ "expectedUsers": 100_000, "limits": { "budgets": { "roster": "100Mi" } } });

@@ -233,16 +233,37 @@ async fn the_former_memory_limit_stays_until_the_spec_asks_for_another_one() {
     let named = json!({ "limits": null, "resources": { "limits": { "memory": "1Gi" } } });
     assert_eq!(cluster.limit_with(named).await, "1Gi");
     let unset = json!({ "resources": null });
-    assert_eq!(cluster.limit_with(unset).await, "2251Mi");
+    assert_eq!(cluster.limit_with(unset).await, "1900Mi");
 
     let mut cluster = Upgraded::from(V0_3, "jitsi", "127.88.0.90").await;
     cluster.rests().await;
     let sized = json!({ "expectedUsers": 10_000 });
-    assert_eq!(cluster.limit_with(sized).await, "2251Mi");
+    assert_eq!(cluster.limit_with(sized).await, "1900Mi");
 
     let mut cluster = Upgraded::from(V0_4, "bridges", "127.88.0.91").await;
     let clients = json!({ "clients": { "enabled": true } });
-    assert_eq!(cluster.limit_with(clients).await, "2251Mi");
+    assert_eq!(cluster.limit_with(clients).await, "1900Mi");
+}
+
+#[tokio::test]
+async fn the_memory_of_release_0_4_stays_until_the_size_changes() {
+    let mut cluster = Upgraded::from(V0_4, "jitsi", "127.88.63.1").await;
+    let sized = json!({ "image": IMAGE, "expectedUsers": 10_000 });
+    assert_eq!(cluster.limit_with(sized).await, "2251Mi");
+
+    // The request stays while the owner sets and removes a limit.
+    let named = json!({ "resources": { "limits": { "memory": "4Gi" } } });
+    assert_eq!(cluster.limit_with(named).await, "4Gi");
+    assert_eq!(cluster.resources()["requests"]["memory"], "1896Mi");
+    let unset = json!({ "resources": null });
+    assert_eq!(cluster.limit_with(unset).await, "2251Mi");
+
+    let larger = json!({ "expectedUsers": 20_000 });
+    assert_eq!(cluster.limit_with(larger).await, "3443Mi");
+
+    // Release 0.4.0 has accepted this budget with its default limit.
+    let budget = json!({ "limits": { "budgets": { "roster": "2000Mi" } } });
+    assert_eq!(cluster.limit_with(budget).await, "4146Mi");
 }
 
 #[tokio::test]

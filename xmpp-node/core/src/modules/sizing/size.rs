@@ -97,7 +97,7 @@ impl Size {
     /// The memory that a member needs: [`Self::memory_in_use`], a snapshot in progress, and full queues.
     #[must_use]
     pub fn memory_needed(self) -> u64 {
-        self.memory_in_use() + BASE_MEMORY + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
+        self.memory_in_use() + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
     }
 
     /// The CPU to reserve for a member, in thousandths of a core.
@@ -188,14 +188,16 @@ const BUDGETS: [(&str, u64); 3] = [("roster", 12 * KIB), ("pep", 24 * KIB), ("mu
 
 // Estimates, per user unless noted otherwise.
 
-/// An empty node needs this much, and as much again at its peak.
-const BASE_MEMORY: u64 = 50 * MIB;
+/// What a busy node needs regardless of its users: the program, the caches of the store, and a short log.
+const BASE_MEMORY: u64 = 100 * MIB;
 const USER_MEMORY: u64 = 20 * KIB;
-const SNAPSHOT_MEMORY: u64 = 5 * KIB;
-/// Per device, on every member: its session, queue, presence and room occupants, as measured by the benchmark `day`.
-const SESSION_MEMORY: u64 = 75 * KIB;
+/// The log just before a snapshot, and the state that changes while that is written.
+const SNAPSHOT_MEMORY: u64 = 20 * KIB;
+/// Per device, on every member: its session, queue, presence and room occupants, and what the
+/// allocator retains. The benchmark `day` with `--devices 2 --member-down` checks these estimates.
+const SESSION_MEMORY: u64 = 45 * KIB;
 /// Per device, on the member that it is connected to.
-const CONNECTION_MEMORY: u64 = 19 * KIB;
+const CONNECTION_MEMORY: u64 = 28 * KIB;
 const USERS_PER_MILLICORE: u64 = 25;
 /// The log, a snapshot, and the reserve for two more.
 const STATE_DISK: u64 = 160 * KIB;
