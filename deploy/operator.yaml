@@ -22,6 +22,282 @@ metadata:
     app.kubernetes.io/managed-by: "Helm"
     helm.sh/chart: "xmpp-operator-0.5.0"
 ---
+# Source: xmpp-operator/templates/bridge-crd.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  name: xmppbridges.xmppcluster.dev
+spec:
+  group: xmppcluster.dev
+  names:
+    categories:
+    - xmpp
+    kind: XmppBridge
+    plural: xmppbridges
+    shortNames:
+    - xmb
+    singular: xmppbridge
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .status.address
+      name: Address
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Connected")].status
+      name: Connected
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A bridge (XMPP component) that an application requests from an
+          XmppCluster.
+        properties:
+          spec:
+            description: |-
+              A bridge (XMPP component) that an application requests from an XmppCluster. Its address is
+              `<name>.<domain of the cluster>`. The operator writes its connection settings to the Secret
+              `<name>-xmpp-bridge` in the same namespace.
+            properties:
+              clusterRef:
+                description: |-
+                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include the
+                  namespace of this resource. Cannot be changed later.
+                properties:
+                  name:
+                    description: Name of the XmppCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: 'Namespace of the XmppCluster. Default: the namespace
+                      of this resource.'
+                    maxLength: 63
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: 'clusterRef is immutable: delete the XmppBridge and create
+                    it again'
+                  rule: self == oldSelf
+              deletionPolicy:
+                default: Retain
+                description: |-
+                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the name
+                  for this namespace during the cluster's grace period. `Delete` deletes the Secret and
+                  releases the name. With either policy, the bridge loses access at once.
+                enum:
+                - Retain
+                - Delete
+                type: string
+              limits:
+                description: Limits for this bridge. The cluster-wide limits also
+                  apply.
+                nullable: true
+                properties:
+                  bytesPerSecond:
+                    description: Maximum number of bytes per second that the bridge
+                      may send. Excess traffic is delayed, not rejected.
+                    format: int64
+                    maximum: 1073741824
+                    minimum: 1024
+                    nullable: true
+                    type: integer
+                  queueBytes:
+                    description: Maximum number of bytes queued for the bridge. Values
+                      above `limits.sessionQueueBytes` have no effect.
+                    format: int64
+                    maximum: 268435456
+                    minimum: 65536
+                    nullable: true
+                    type: integer
+                  queueStanzas:
+                    description: Maximum number of stanzas queued for the bridge.
+                      Values above `limits.sessionQueueStanzas` have no effect.
+                    format: int64
+                    maximum: 1000000
+                    minimum: 1
+                    nullable: true
+                    type: integer
+                  stanzasPerSecond:
+                    description: Maximum number of stanzas per second that the bridge
+                      may send. Excess traffic is delayed, not rejected.
+                    format: int64
+                    maximum: 1000000
+                    minimum: 1
+                    nullable: true
+                    type: integer
+                type: object
+              secretRef:
+                description: |-
+                  An existing Secret in this namespace that contains the bridge's shared secret. It must have
+                  the label `xmppcluster.dev/xmpp-bridge` with the name of this resource. By default, the
+                  operator generates a secret.
+                nullable: true
+                properties:
+                  key:
+                    description: Key in the Secret. The value stored under this key
+                      must be 1 to 1024 bytes long. Default `secret`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[-._a-zA-Z0-9]+$
+                    type: string
+                  name:
+                    description: Name of the Secret.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+              secretTemplate:
+                description: Customizes the Secret `<name>-xmpp-bridge`.
+                nullable: true
+                properties:
+                  metadata:
+                    description: Labels and annotations of the objects.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                    type: object
+                type: object
+              shared:
+                description: Allows up to 16 replicas of the bridge to connect at
+                  the same time. Default false.
+                type: boolean
+            required:
+            - clusterRef
+            type: object
+          status:
+            default:
+              conditions:
+              - lastTransitionTime: "1970-01-01T00:00:00Z"
+                message: 'no operator has observed this resource: check clusterRef,
+                  that the XmppCluster is ready, and that the operator''s Helm value
+                  bridgeNamespaces includes this namespace'
+                reason: NotServed
+                status: Unknown
+                type: Ready
+            description: The state of the bridge.
+            nullable: true
+            properties:
+              address:
+                description: The XMPP address of the bridge.
+                nullable: true
+                type: string
+              conditions:
+                default: []
+                description: '`Ready` says whether the bridge may connect, and `Connected`
+                  whether it has.'
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      maxLength: 1024
+                      minLength: 1
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      maxLength: 316
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              connections:
+                description: Number of connections of a shared bridge.
+                format: int32
+                nullable: true
+                type: integer
+              observedGeneration:
+                description: The generation of the spec that this status describes.
+                format: int64
+                nullable: true
+                type: integer
+              rotatingSince:
+                description: |-
+                  Start time of the current secret rotation. The cluster accepts both the old and the new
+                  secret for ten minutes.
+                nullable: true
+                type: string
+              secretName:
+                description: Name of the Secret with the connection settings, the
+                  shared secret and the CA.
+                nullable: true
+                type: string
+            type: object
+        required:
+        - spec
+        title: XmppBridge
+        type: object
+        x-kubernetes-validations:
+        - message: metadata.name must have at most 40 characters, because it is the
+            name of the bridge
+          rule: self.metadata.name.size() <= 40
+        - message: 'metadata.name must not contain ''.'': the operator appends the
+            cluster''s domain'
+          rule: '!self.metadata.name.contains(''.'')'
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 # Source: xmpp-operator/templates/crd.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -268,6 +544,54 @@ spec:
                     nullable: true
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
+                  timeoutMinutes:
+                    description: Minutes after which a running backup or verification
+                      is stopped, if the next one is due. Default 720.
+                    format: int32
+                    maximum: 43200
+                    minimum: 1
+                    nullable: true
+                    type: integer
+                  verify:
+                    description: |-
+                      Regularly reads the newest backup and all files that it needs. The condition `BackupsVerified` has the result.
+                      Disabled by default.
+                    nullable: true
+                    properties:
+                      identityRef:
+                        description: |-
+                          A Secret with the private key of one of the `recipients`, to test decryption too. Without it, only the checksums
+                          are verified. Not used with `passphraseRef`, because those backups are always decrypted.
+                        nullable: true
+                        properties:
+                          key:
+                            description: Key in the Secret. The value stored under
+                              this key must be 1 to 1024 bytes long. Default `secret`.
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-._a-zA-Z0-9]+$
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      schedule:
+                        description: Verification schedule in cron format, in the
+                          time zone of the backups.
+                        maxLength: 100
+                        minLength: 1
+                        pattern: ^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+(
+                          +[^\s=]+){4})$
+                        type: string
+                    required:
+                    - schedule
+                    type: object
                   volume:
                     description: The volume in which backups are stored.
                     nullable: true
@@ -312,6 +636,53 @@ spec:
                 - message: 'backup must have exactly one of recipients and passphraseRef:
                     a backup is always encrypted'
                   rule: has(self.recipients) != has(self.passphraseRef)
+              bridgeResources:
+                description: |-
+                  Lets applications add bridges with XmppBridge resources in their own namespaces. By default, the cluster
+                  accepts none.
+                nullable: true
+                properties:
+                  allowedNamespaces:
+                    description: |-
+                      The namespaces whose XmppBridges the cluster accepts. The operator's Helm value
+                      `bridgeNamespaces` must include them. Removing a namespace disconnects its bridges at once.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                      type: string
+                    maxItems: 64
+                    type: array
+                  assignments:
+                    description: |-
+                      Bridge names that only one namespace may use. A name that is or was in `spec.bridges` needs
+                      an assignment, and then moves to the XmppBridge together with its secret.
+                    items:
+                      description: A bridge name that only one namespace may use.
+                      properties:
+                        name:
+                          description: Name of the bridge.
+                          maxLength: 40
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                        namespace:
+                          description: The namespace that may use the name, if it
+                            is also in `allowedNamespaces`.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - name
+                      - namespace
+                      type: object
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                type: object
               bridges:
                 description: The bridges that may connect, at most 256. Names must
                   be unique.
@@ -714,7 +1085,11 @@ spec:
                 nullable: true
                 properties:
                   anonymous:
-                    description: Anonymous login. Disabled by default.
+                    description: |-
+                      Anonymous login. Disabled by default.
+
+                      Deprecated: a later API version will have only `domains[].anonymous`, which also accepts
+                      an entry for `spec.domain`. This field keeps working.
                     nullable: true
                     properties:
                       enabled:
@@ -799,7 +1174,7 @@ spec:
                   enabled:
                     description: |-
                       Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
-                      both ports are exposed.
+                      both ports are exposed by default.
                     type: boolean
                   idleTimeoutSeconds:
                     description: |-
@@ -877,8 +1252,11 @@ spec:
                     maxItems: 16
                     type: array
                   token:
-                    description: Requires anonymous clients to present a JSON Web
-                      Token. By default, no token is required.
+                    description: |-
+                      Requires anonymous clients to present a JSON Web Token. By default, no token is required.
+
+                      Deprecated: a later API version will have only `domains[].tokens`, which also accepts
+                      an entry for `spec.domain`. This field keeps working.
                     nullable: true
                     properties:
                       algorithm:
@@ -889,8 +1267,8 @@ spec:
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
-                        description: One audience to accept in addition to those in
-                          `audiences`.
+                        description: 'Deprecated: use `audiences`. This audience is
+                          accepted in addition to those.'
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -905,8 +1283,8 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: One issuer to accept in addition to those in
-                          `issuers`.
+                        description: 'Deprecated: use `issuers`. This issuer is accepted
+                          in addition to those.'
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -921,7 +1299,7 @@ spec:
                         maxItems: 100
                         type: array
                       jwks:
-                        description: Legacy alternative to `jwksRef.key`.
+                        description: 'Deprecated: use `jwksRef.key`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -956,7 +1334,7 @@ spec:
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       key:
-                        description: Legacy alternative to `keyRef.key`.
+                        description: 'Deprecated: use `keyRef.key`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -997,8 +1375,8 @@ spec:
                           are valid for all rooms. Default false.
                         type: boolean
                       secretName:
-                        description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
-                          Requires `key` or `jwks`.
+                        description: 'Deprecated: use `keyRef.name` or `jwksRef.name`.
+                          Requires `key` or `jwks`.'
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1018,6 +1396,9 @@ spec:
                     description: |-
                       The source of users and their passwords. If this field is not set, the operator does not change any users,
                       including users that it created earlier.
+
+                      Deprecated: a later API version will have only `domains[].usersFrom`, which also accepts
+                      an entry for `spec.domain`. This field keeps working.
                     nullable: true
                     properties:
                       secretRef:
@@ -1541,8 +1922,8 @@ spec:
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                           type: string
                         audience:
-                          description: One audience to accept in addition to those
-                            in `audiences`.
+                          description: 'Deprecated: use `audiences`. This audience
+                            is accepted in addition to those.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1557,8 +1938,8 @@ spec:
                           maxItems: 100
                           type: array
                         issuer:
-                          description: One issuer to accept in addition to those in
-                            `issuers`.
+                          description: 'Deprecated: use `issuers`. This issuer is
+                            accepted in addition to those.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1573,7 +1954,7 @@ spec:
                           maxItems: 100
                           type: array
                         jwks:
-                          description: Legacy alternative to `jwksRef.key`.
+                          description: 'Deprecated: use `jwksRef.key`.'
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -1608,7 +1989,7 @@ spec:
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                           type: string
                         key:
-                          description: Legacy alternative to `keyRef.key`.
+                          description: 'Deprecated: use `keyRef.key`.'
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -1649,8 +2030,8 @@ spec:
                             tokens are valid for all rooms. Default false.
                           type: boolean
                         secretName:
-                          description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
-                            Requires `key` or `jwks`.
+                          description: 'Deprecated: use `keyRef.name` or `jwksRef.name`.
+                            Requires `key` or `jwks`.'
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1736,8 +2117,8 @@ spec:
                 nullable: true
                 type: integer
               expose:
-                description: Exposes the members to bridges outside the Kubernetes
-                  network. Disabled by default.
+                description: Exposes the members to bridges, clients and other servers
+                  outside the Kubernetes network. Disabled by default.
                 nullable: true
                 properties:
                   annotations:
@@ -1747,10 +2128,109 @@ spec:
                       16. Use them to configure a cloud load balancer, for example.
                     maxProperties: 16
                     type: object
+                  clientService:
+                    description: |-
+                      One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from the
+                      per-member Services. Disabled by default.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations for the Service, at most 16.
+                        maxProperties: 16
+                        type: object
+                      host:
+                        description: |-
+                          DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the load
+                          balancer, or the internal addresses of the members' Kubernetes nodes.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
+                        type: string
+                      loadBalancerClass:
+                        description: |-
+                          The load balancer implementation. Kubernetes cannot change it in an existing Service.
+                          Default: that of the cloud provider.
+                        maxLength: 317
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      loadBalancerSourceRanges:
+                        description: 'The networks that may connect through the load
+                          balancer, such as `192.0.2.0/24`. Default: all.'
+                        items:
+                          maxLength: 49
+                          minLength: 4
+                          pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                          type: string
+                        maxItems: 64
+                        type: array
+                      nodePorts:
+                        additionalProperties:
+                          description: A port of the Kubernetes nodes.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        description: 'Fixed NodePorts by port name, such as `xmpp-client:
+                          30222`. Kubernetes chooses the others.'
+                        maxProperties: 6
+                        type: object
+                        x-kubernetes-validations:
+                        - message: the keys of nodePorts must be xmpp-component, xmpp-client,
+                            xmpps-client, xmpp-websocket, xmpp-server or xmpps-server
+                          rule: self.all(name, name in ['xmpp-component', 'xmpp-client',
+                            'xmpps-client', 'xmpp-websocket', 'xmpp-server', 'xmpps-server'])
+                      ports:
+                        description: |-
+                          The ports of the Service, named as in `expose.ports`. Default: those for clients and other
+                          servers, and `xmpp-websocket` unless it uses plain HTTP.
+                        items:
+                          maxLength: 15
+                          pattern: ^(xmpp-component|xmpp-client|xmpps-client|xmpp-websocket|xmpp-server|xmpps-server)$
+                          type: string
+                        maxItems: 6
+                        minItems: 1
+                        type: array
+                      type:
+                        description: Type of the Service.
+                        enum:
+                        - none
+                        - nodePort
+                        - loadBalancer
+                        type: string
+                    required:
+                    - type
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'loadBalancerSourceRanges would not protect a NodePort:
+                        set type to loadBalancer, or use spec.networkPolicy'
+                      rule: self.type != 'nodePort' || !has(self.loadBalancerSourceRanges)
+                        || size(self.loadBalancerSourceRanges) == 0
                   dnsEndpoint:
                     description: Creates a DNSEndpoint so that ExternalDNS publishes
                       the records in `status.dns.zone`. Default false.
                     type: boolean
+                  loadBalancerClass:
+                    description: |-
+                      The load balancer implementation. Kubernetes cannot change it in an existing Service.
+                      Default: that of the cloud provider.
+                    maxLength: 317
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  loadBalancerSourceRanges:
+                    description: 'The networks that may connect through the load balancer,
+                      such as `192.0.2.0/24`. Default: all.'
+                    items:
+                      maxLength: 49
+                      minLength: 4
+                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                      type: string
+                    maxItems: 64
+                    type: array
                   members:
                     description: Per-member settings in order of pod ordinal, starting
                       at 0. At most 7 entries.
@@ -1774,12 +2254,42 @@ spec:
                           nullable: true
                           pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
                           type: string
+                        nodePorts:
+                          additionalProperties:
+                            description: A port of the Kubernetes nodes.
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          description: 'Fixed NodePorts by port name, such as `xmpp-client:
+                            30222`. Kubernetes chooses the others.'
+                          maxProperties: 6
+                          type: object
+                          x-kubernetes-validations:
+                          - message: the keys of nodePorts must be xmpp-component,
+                              xmpp-client, xmpps-client, xmpp-websocket, xmpp-server
+                              or xmpps-server
+                            rule: self.all(name, name in ['xmpp-component', 'xmpp-client',
+                              'xmpps-client', 'xmpp-websocket', 'xmpp-server', 'xmpps-server'])
                       type: object
                     maxItems: 7
                     type: array
+                  ports:
+                    description: |-
+                      The ports of the per-member Services: `xmpp-component`, `xmpp-client`, `xmpps-client`,
+                      `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature is
+                      enabled. Default: all ports that `clientService` does not have.
+                    items:
+                      maxLength: 15
+                      pattern: ^(xmpp-component|xmpp-client|xmpps-client|xmpp-websocket|xmpp-server|xmpps-server)$
+                      type: string
+                    maxItems: 6
+                    minItems: 1
+                    type: array
                   type:
-                    description: Type of the Services that are created, one for each
-                      member.
+                    description: |-
+                      Type of the Services that are created, one for each member. With `none`, only `clientService`
+                      is created.
                     enum:
                     - none
                     - nodePort
@@ -1788,6 +2298,11 @@ spec:
                 required:
                 - type
                 type: object
+                x-kubernetes-validations:
+                - message: 'loadBalancerSourceRanges would not protect a NodePort:
+                    set type to loadBalancer, or use spec.networkPolicy'
+                  rule: self.type != 'nodePort' || !has(self.loadBalancerSourceRanges)
+                    || size(self.loadBalancerSourceRanges) == 0
               federation:
                 description: |-
                   Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain` reach all servers.
@@ -2709,8 +3224,8 @@ spec:
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
                         type: string
                       audience:
-                        description: One audience to accept in addition to those in
-                          `audiences`.
+                        description: 'Deprecated: use `audiences`. This audience is
+                          accepted in addition to those.'
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -2725,8 +3240,8 @@ spec:
                         maxItems: 100
                         type: array
                       issuer:
-                        description: One issuer to accept in addition to those in
-                          `issuers`.
+                        description: 'Deprecated: use `issuers`. This issuer is accepted
+                          in addition to those.'
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -2741,7 +3256,7 @@ spec:
                         maxItems: 100
                         type: array
                       jwks:
-                        description: Legacy alternative to `jwksRef.key`.
+                        description: 'Deprecated: use `jwksRef.key`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2776,7 +3291,7 @@ spec:
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
                         type: string
                       key:
-                        description: Legacy alternative to `keyRef.key`.
+                        description: 'Deprecated: use `keyRef.key`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2817,8 +3332,8 @@ spec:
                           are valid for all rooms. Default false.
                         type: boolean
                       secretName:
-                        description: Legacy alternative to `keyRef.name` or `jwksRef.name`.
-                          Requires `key` or `jwks`.
+                        description: 'Deprecated: use `keyRef.name` or `jwksRef.name`.
+                          Requires `key` or `jwks`.'
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2868,6 +3383,108 @@ spec:
                 - message: '''jitsi.login: Directory'' and jitsi.directory must be
                     set together'
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
+              jobTemplate:
+                description: Labels, annotations, resources and pod settings of the
+                  Jobs that create, verify and restore backups.
+                nullable: true
+                properties:
+                  metadata:
+                    description: Labels and annotations of the CronJobs, the Jobs
+                      and their pods.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                    type: object
+                  podTemplate:
+                    description: Further customizations of the pods, merged like `spec.podTemplate`.
+                      The container is named `xmpp`.
+                    nullable: true
+                    properties:
+                      metadata:
+                        description: Labels and annotations of the pods.
+                        nullable: true
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: Additional annotations. Annotations set by
+                              the operator cannot be overridden.
+                            maxProperties: 32
+                            type: object
+                          labels:
+                            additionalProperties:
+                              type: string
+                            description: Additional labels. Labels set by the operator
+                              cannot be overridden.
+                            maxProperties: 32
+                            type: object
+                        type: object
+                      spec:
+                        description: Fields of a pod's `spec`, such as `affinity`,
+                          `tolerations`, `imagePullSecrets` or `containers`.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                    type: object
+                  resources:
+                    description: |-
+                      CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi` and to the CPU limit of
+                      the members. A passphrase needs 256 MiB of memory.
+                    nullable: true
+                    properties:
+                      limits:
+                        description: Maximum CPU and memory that the container may
+                          use.
+                        nullable: true
+                        properties:
+                          cpu:
+                            description: CPU, such as `500m`.
+                            maxLength: 32
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[0-9]+(\.[0-9]+)?m?$
+                            type: string
+                          memory:
+                            description: Memory, such as `256Mi`.
+                            maxLength: 32
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                            type: string
+                        type: object
+                      requests:
+                        description: CPU and memory that are reserved for the container.
+                        nullable: true
+                        properties:
+                          cpu:
+                            description: CPU, such as `500m`.
+                            maxLength: 32
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[0-9]+(\.[0-9]+)?m?$
+                            type: string
+                          memory:
+                            description: Memory, such as `256Mi`.
+                            maxLength: 32
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
+                            type: string
+                        type: object
+                    type: object
+                type: object
               limits:
                 description: |-
                   Limits on stanzas, connections and queues, and memory budgets for server modules such as `roster`. These
@@ -2933,6 +3550,490 @@ spec:
                 - message: limits.sessionQueueBytes must be at least twice limits.maxStanzaBytes
                   rule: '(has(self.sessionQueueBytes) ? self.sessionQueueBytes : 16777216)
                     >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)'
+              networkPolicy:
+                description: |-
+                  Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges, clients,
+                  other servers and metrics are open to all sources. Changes do not restart pods.
+                nullable: true
+                properties:
+                  bridgePeers:
+                    description: |-
+                      The sources that may connect to the port for bridges.
+                      An empty list allows none. Default: all.
+                    items:
+                      description: A source of connections, as in the `from` list
+                        of a NetworkPolicy.
+                      properties:
+                        ipBlock:
+                          description: Selects IP addresses.
+                          nullable: true
+                          properties:
+                            cidr:
+                              description: The network, such as `192.0.2.0/24`.
+                              maxLength: 49
+                              minLength: 4
+                              pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                              type: string
+                            except:
+                              description: Excluded parts of that network.
+                              items:
+                                maxLength: 49
+                                minLength: 4
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                type: string
+                              maxItems: 64
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: 'Selects namespaces. Default: the cluster''s
+                            namespace.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                        podSelector:
+                          description: 'Selects pods. Default: all pods of the selected
+                            namespaces.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a peer must have either an ipBlock, or at least one
+                          of podSelector and namespaceSelector
+                        rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                    maxItems: 32
+                    nullable: true
+                    type: array
+                  clientPeers:
+                    description: |-
+                      The sources that may connect to the ports for clients and browsers, including proxies.
+                      An empty list allows none. Default: all.
+                    items:
+                      description: A source of connections, as in the `from` list
+                        of a NetworkPolicy.
+                      properties:
+                        ipBlock:
+                          description: Selects IP addresses.
+                          nullable: true
+                          properties:
+                            cidr:
+                              description: The network, such as `192.0.2.0/24`.
+                              maxLength: 49
+                              minLength: 4
+                              pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                              type: string
+                            except:
+                              description: Excluded parts of that network.
+                              items:
+                                maxLength: 49
+                                minLength: 4
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                type: string
+                              maxItems: 64
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: 'Selects namespaces. Default: the cluster''s
+                            namespace.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                        podSelector:
+                          description: 'Selects pods. Default: all pods of the selected
+                            namespaces.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a peer must have either an ipBlock, or at least one
+                          of podSelector and namespaceSelector
+                        rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                    maxItems: 32
+                    nullable: true
+                    type: array
+                  enabled:
+                    description: Set to false to delete the operator's NetworkPolicies,
+                      and use your own. Default true.
+                    nullable: true
+                    type: boolean
+                  metricsPeers:
+                    description: |-
+                      The sources that may connect to the port for metrics.
+                      An empty list allows none. Default: all.
+                    items:
+                      description: A source of connections, as in the `from` list
+                        of a NetworkPolicy.
+                      properties:
+                        ipBlock:
+                          description: Selects IP addresses.
+                          nullable: true
+                          properties:
+                            cidr:
+                              description: The network, such as `192.0.2.0/24`.
+                              maxLength: 49
+                              minLength: 4
+                              pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                              type: string
+                            except:
+                              description: Excluded parts of that network.
+                              items:
+                                maxLength: 49
+                                minLength: 4
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                type: string
+                              maxItems: 64
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: 'Selects namespaces. Default: the cluster''s
+                            namespace.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                        podSelector:
+                          description: 'Selects pods. Default: all pods of the selected
+                            namespaces.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a peer must have either an ipBlock, or at least one
+                          of podSelector and namespaceSelector
+                        rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                    maxItems: 32
+                    nullable: true
+                    type: array
+                  serverPeers:
+                    description: |-
+                      The sources that may connect to the ports for federation.
+                      An empty list allows none. Default: all.
+                    items:
+                      description: A source of connections, as in the `from` list
+                        of a NetworkPolicy.
+                      properties:
+                        ipBlock:
+                          description: Selects IP addresses.
+                          nullable: true
+                          properties:
+                            cidr:
+                              description: The network, such as `192.0.2.0/24`.
+                              maxLength: 49
+                              minLength: 4
+                              pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                              type: string
+                            except:
+                              description: Excluded parts of that network.
+                              items:
+                                maxLength: 49
+                                minLength: 4
+                                pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                type: string
+                              maxItems: 64
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: 'Selects namespaces. Default: the cluster''s
+                            namespace.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                        podSelector:
+                          description: 'Selects pods. Default: all pods of the selected
+                            namespaces.'
+                          nullable: true
+                          properties:
+                            matchExpressions:
+                              description: Requirements that must all be met.
+                              items:
+                                description: A requirement for one label.
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    maxLength: 317
+                                    minLength: 1
+                                    type: string
+                                  operator:
+                                    description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                                    maxLength: 12
+                                    pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                    type: string
+                                  values:
+                                    description: The values for `In` and `NotIn`.
+                                    items:
+                                      maxLength: 63
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              maxItems: 16
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all be present.
+                              maxProperties: 16
+                              type: object
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a peer must have either an ipBlock, or at least one
+                          of podSelector and namespaceSelector
+                        rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                    maxItems: 32
+                    nullable: true
+                    type: array
+                type: object
               paused:
                 description: |-
                   Pauses reconciliation: the operator only updates the status and renews certificates. The cluster keeps
@@ -2989,7 +4090,7 @@ spec:
                 nullable: true
                 properties:
                   limits:
-                    description: Maximum CPU and memory that a member may use.
+                    description: Maximum CPU and memory that the container may use.
                     nullable: true
                     properties:
                       cpu:
@@ -3008,7 +4109,7 @@ spec:
                         type: string
                     type: object
                   requests:
-                    description: CPU and memory that are reserved for a member.
+                    description: CPU and memory that are reserved for the container.
                     nullable: true
                     properties:
                       cpu:
@@ -3243,6 +4344,11 @@ spec:
                             others.
                           nullable: true
                           type: boolean
+                        archived:
+                          description: Stores messages in the room's history and archive.
+                            Default true.
+                          nullable: true
+                          type: boolean
                         changeSubject:
                           description: Allows all occupants who can send messages
                             to change the subject.
@@ -3342,6 +4448,8 @@ spec:
                 description: |-
                   Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
                   unchanged.
+
+                  Deprecated: a later API version will have only `roomServices`. This field keeps working.
                 nullable: true
                 properties:
                   creators:
@@ -3376,6 +4484,32 @@ spec:
                     type: array
                 required:
                 - enabled
+                type: object
+              secretTemplate:
+                description: |-
+                  Additional labels and annotations for the Secrets that the operator creates for this resource,
+                  including those with the keys of its CAs.
+                nullable: true
+                properties:
+                  metadata:
+                    description: Labels and annotations of the objects.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                    type: object
                 type: object
               serviceTemplate:
                 description: Additional labels and annotations for the cluster's Services.
@@ -3586,6 +4720,32 @@ spec:
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
                 type: object
+              volumeClaimTemplate:
+                description: |-
+                  Additional labels and annotations for the PersistentVolumeClaims of the members, and for the
+                  one that the operator creates for backups. Changes also apply to existing claims.
+                nullable: true
+                properties:
+                  metadata:
+                    description: Labels and annotations of the objects.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations. Annotations set by the
+                          operator cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels. Labels set by the operator
+                          cannot be overridden.
+                        maxProperties: 32
+                        type: object
+                    type: object
+                type: object
               web:
                 description: |-
                   Enables the administration web pages. They are served only on the loopback address of each pod, so use
@@ -3672,6 +4832,11 @@ spec:
                 description: The last backup, if `spec.backup` is set.
                 nullable: true
                 properties:
+                  deadline:
+                    description: Time by which the next backup must succeed. After
+                      that, `BackupsReady` is false.
+                    nullable: true
+                    type: string
                   lastResult:
                     description: 'Result of the last backup attempt: `Succeeded` or
                       `Failed`.'
@@ -3683,6 +4848,10 @@ spec:
                     type: string
                   lastTime:
                     description: Completion time of the last backup attempt.
+                    nullable: true
+                    type: string
+                  lastVerifiedTime:
+                    description: Completion time of the last successful verification.
                     nullable: true
                     type: string
                 type: object
@@ -3704,6 +4873,11 @@ spec:
                     name:
                       default: ""
                       description: Name of the bridge.
+                      type: string
+                    namespace:
+                      description: Namespace of the bridge's XmppBridge and Secret.
+                        Absent for a bridge in `spec.bridges`.
+                      nullable: true
                       type: string
                     registeredOn:
                       description: |-
@@ -3861,7 +5035,7 @@ spec:
                     address:
                       description: |-
                         The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
-                        cluster is exposed.
+                        member's own Service exposes the port for bridges.
                       nullable: true
                       type: string
                     caughtUp:
@@ -3929,10 +5103,30 @@ spec:
                       operator is waiting.
                     type: string
                 type: object
+              refusedBridges:
+                description: Up to 16 XmppBridges in allowed namespaces that did not
+                  get their names.
+                items:
+                  description: An XmppBridge that did not get its name.
+                  properties:
+                    message:
+                      default: ""
+                      description: Why it is refused, and what to do.
+                      type: string
+                    name:
+                      default: ""
+                      description: Name of the XmppBridge.
+                      type: string
+                    namespace:
+                      default: ""
+                      description: Namespace of the XmppBridge.
+                      type: string
+                  type: object
+                type: array
               registered:
                 default: ""
-                description: Number of connected bridges out of all bridges in the
-                  spec, such as `2/2`.
+                description: Number of connected bridges out of all bridges, such
+                  as `2/2`.
                 type: string
               replicas:
                 default: 0
@@ -3977,7 +5171,7 @@ spec:
       status: {}
 ---
 # Source: xmpp-operator/templates/aggregate.yaml
-# Adds XmppClusters to the ClusterRoles `view`, `edit` and `admin` of Kubernetes.
+# Adds XmppClusters and XmppBridges to the ClusterRoles `view`, `edit` and `admin` of Kubernetes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -3993,7 +5187,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
-    resources: ["xmppclusters", "xmppclusters/status"]
+    resources: ["xmppclusters", "xmppclusters/status", "xmppbridges", "xmppbridges/status"]
     verbs: ["get", "list", "watch"]
 ---
 # Source: xmpp-operator/templates/aggregate.yaml
@@ -4013,7 +5207,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
-    resources: ["xmppclusters", "xmppclusters/scale"]
+    resources: ["xmppclusters", "xmppclusters/scale", "xmppbridges"]
     verbs: ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 ---
 # Source: xmpp-operator/templates/rbac.yaml
@@ -4248,3 +5442,61 @@ spec:
             matchLabels:
               app.kubernetes.io/name: xmpp-operator
               app.kubernetes.io/instance: "xmpp-operator"
+---
+# Source: xmpp-operator/templates/admission.yaml
+# Members before 0.5.0 contact their original if they are restored into another namespace, sooner than an operator can stop them.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: xmpp-operator-copies
+  labels:
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/instance: "xmpp-operator"
+    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/managed-by: "Helm"
+    helm.sh/chart: "xmpp-operator-0.5.0"
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: xmpp-node
+        app.kubernetes.io/managed-by: xmpp-operator
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["v1"]
+        operations: ["CREATE"]
+        resources: ["pods"]
+  matchConditions:
+    # A backup tool reports each refusal as an error, so its pods pass unless their tag shows the danger.
+    - name: from-a-stateful-set-or-old
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager'] ||
+        object.spec.containers.exists(c, c.name == 'xmpp-node' && c.image.matches(':v?0[.][1-4][.]'))
+    # Velero needs the pod to restore its files.
+    - name: restores-no-files
+      expression: "!has(object.spec.initContainers) || object.spec.initContainers.all(c, c.name != 'restore-wait')"
+  validations:
+    - expression: >-
+        object.spec.containers.all(c, !has(c.env) || c.env.all(e,
+        e.name != 'XMPP_MANAGED_BY' || e.value.startsWith('XmppCluster ' + request.namespace + '/')))
+      message: this pod was configured for an XmppCluster in another namespace; the operator creates the pods of a restored copy
+---
+# Source: xmpp-operator/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: xmpp-operator-copies
+  labels:
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/instance: "xmpp-operator"
+    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/managed-by: "Helm"
+    helm.sh/chart: "xmpp-operator-0.5.0"
+spec:
+  policyName: xmpp-operator-copies
+  validationActions: ["Deny"]

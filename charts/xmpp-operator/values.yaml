@@ -44,6 +44,9 @@ logFilter: info
 crds:
   # Install the CRDs with the chart. Uninstalling the chart keeps the CRDs and all clusters.
   create: true
+  # With the CRDs, install a ValidatingAdmissionPolicy that keeps member pods from starting in another namespace than the
+  # one that they were configured for.
+  admissionPolicy: true
 
 rbac:
   # Create Roles and RoleBindings.

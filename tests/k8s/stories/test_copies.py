@@ -94,6 +94,12 @@ def test_a_copy_waits_for_an_operator_and_then_runs_beside_its_original(bed: Bed
         if saved["metadata"]["name"].startswith("xmpp"):
             restore(copy, saved)
 
+    # Admission stops the StatefulSet, whatever release it has. A pod that a backup tool creates stops by itself.
+    events = ("get", "events", "--namespace", copy.namespace)
+    eventually(lambda: "XmppCluster in another namespace" in bed.kubectl(*events), "admission refuses the pods", CHANGE)
+    for pod in original.pods():
+        restore(copy, pod | {"apiVersion": "v1", "kind": "Pod"})
+
     def refuses(pod: dict) -> bool:
         return f"configured for XmppCluster {original.namespace}/xmpp" in json.dumps(pod["status"])
 
