@@ -21,7 +21,7 @@ fn every_job_and_its_pod_are_customized() -> anyhow::Result<()> {
         "jobTemplate": {
             "metadata": { "labels": { "team": "chat" }, "annotations": { "owner": "job" } },
             "resources": { "requests": { "memory": "2Gi" } },
-            "podTemplate": { "metadata": { "annotations": { "owner": "pod" } }, "spec": { "runtimeClassName": "safe" } },
+            "podTemplate": { "metadata": { "annotations": { "owner": "pod" } }, "spec": { "serviceAccountName": "jobs" } },
         },
     }));
     let (backup, restore) = cluster
@@ -46,7 +46,8 @@ fn every_job_and_its_pod_are_customized() -> anyhow::Result<()> {
             pod["metadata"]["annotations"],
             json!({ "linkerd.io/inject": "disabled", "owner": "pod" })
         );
-        assert_eq!(pod["spec"]["runtimeClassName"], "safe");
+        assert_eq!(pod["spec"]["serviceAccountName"], "jobs");
+        assert_eq!(pod["spec"]["serviceAccount"], "jobs");
 
         let both = json!({ "cpu": "50m", "memory": "2Gi" });
         assert_eq!(
