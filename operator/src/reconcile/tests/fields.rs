@@ -271,17 +271,18 @@ async fn change_and_revert(
         .and_then(|()| erased.map_or(Ok(()), |it| Err(format!("{it} was erased"))))
 }
 
-#[tokio::test]
-async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_not() {
+/// Checks every third group, from this one on. Three tests share the table to stay short.
+async fn check_part(first: usize) {
+    let ip = format!("127.88.3.{}", first + 1);
     let table = table();
-    let (rest, member) = started_with("127.88.0.29", "xmpp-node:0.4.0").await;
+    let (rest, member) = started_with(&ip, "xmpp-node:0.4.0").await;
     member.state().is_current = true;
     put_secrets(&rest, &table.secrets);
     rest.server
         .put("persistentvolumeclaims", "data-xmpp-0", table.claim.clone());
     let state = member.state().clone();
     let mut failures = Vec::new();
-    for group in &table.groups {
+    for group in table.groups.iter().skip(first).step_by(3) {
         for (place, needs) in &group.at {
             let mut world = World::new();
             world.image = if group.new_operator {
@@ -324,4 +325,19 @@ async fn every_field_takes_effect_and_can_be_reverted_or_a_condition_says_why_no
         }
     }
     assert!(failures.is_empty(), "{failures:#?}");
+}
+
+#[tokio::test]
+async fn every_field_takes_effect_and_can_be_reverted_part_1() {
+    Box::pin(check_part(0)).await;
+}
+
+#[tokio::test]
+async fn every_field_takes_effect_and_can_be_reverted_part_2() {
+    Box::pin(check_part(1)).await;
+}
+
+#[tokio::test]
+async fn every_field_takes_effect_and_can_be_reverted_part_3() {
+    Box::pin(check_part(2)).await;
 }
