@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{FederationChange, MAX_BLOCKED_PER_REQUEST, Request, call};
+use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
+use super::{Results, Run, Setting, State, hash, needs_upgrade, no_leader};
+use crate::crd::XmppClusterSpec;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
 
@@ -37,6 +39,11 @@ impl Federating {
 impl Setting for Federating {
     const NAME: &str = "federation";
     const LEVEL: u16 = 6;
+
+    fn inputs(&self, _: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
+        let bridges: Vec<_> = leader.bridges.iter().map(|it| &it.name).collect();
+        Some(hash(&bridges))
+    }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let (cluster, record) = (run.ctx.cluster, &mut self.0);
@@ -128,9 +135,23 @@ async fn send_settings(run: &mut Run<'_>) -> Result<()> {
         return Ok(());
     }
     for part in parts(change) {
-        run.send("spec.federation", &request(part)).await?;
+        if enables_assigned_bridge(&run.ctx.cluster.spec, &part) {
+            let is_accepted = run.refusal(&request(part)).await?.is_none();
+            run.changed |= is_accepted;
+        } else {
+            run.send("spec.federation", &request(part)).await?;
+        }
     }
     Ok(())
+}
+
+/// Whether a change lets a bridge federate that only an XmppBridge provides. The application's team
+/// can delete that at any time, so its absence is no fault of the cluster.
+fn enables_assigned_bridge(spec: &XmppClusterSpec, change: &FederationChange) -> bool {
+    let assigned = spec.bridge_resources.iter().flat_map(|it| &it.assignments);
+    assigned
+        .filter(|it| spec.bridges.iter().all(|own| own.name != it.name))
+        .any(|it| change.bridges.get(&format!("{}.{}", it.name, spec.domain)) == Some(&true))
 }
 
 async fn send_abuse_address(run: &mut Run<'_>, address: Option<String>) -> Result<()> {

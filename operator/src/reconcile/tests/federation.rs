@@ -102,3 +102,15 @@ async fn a_wrong_entry_is_reported_and_does_not_hold_back_a_stricter_mode() {
     assert_eq!(world.condition("FederationReady").1, "ConfigMapMissing");
     assert_eq!(member.state().settings.federation.ca, "the last valid CA");
 }
+
+#[tokio::test]
+async fn a_missing_bridge_is_no_fault_if_its_name_is_assigned_to_an_application() {
+    let (mut world, member) = started("127.88.0.233").await;
+    member.state().level = 6;
+    edit(&mut world, json!({ "bridges": ["typo"] })).await;
+    assert_eq!(world.condition("FederationReady").0, "False");
+
+    let assigned = json!({ "assignments": [{ "name": "typo", "namespace": "team-a" }] });
+    requests(&mut world, &json!({ "bridgeResources": assigned })).await;
+    assert_eq!(world.condition("FederationReady").0, "True");
+}
