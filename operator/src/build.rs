@@ -33,7 +33,7 @@ pub(crate) use self::network::port_of;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
-pub(crate) use self::template::{merge_metadata, merge_other};
+pub(crate) use self::template::{merge_metadata, merge_other, own_service_account_alias};
 
 /// The input of [`objects`] beside the cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

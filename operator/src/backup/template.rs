@@ -42,12 +42,7 @@ pub(super) fn customized(spec: &XmppClusterSpec, mut pod: Value) -> anyhow::Resu
     let given = spec.job_template.clone().unwrap_or_default();
     let mut merged = merge_other(pod.clone(), given.pod_template.as_ref(), POD_FIELD)?;
     check(&pod["spec"], &merged["spec"])?;
-
-    // The API server copies the name into this deprecated field. Unless the operator owns that too,
-    // a removed name comes back from there.
-    if let Some(name) = merged["spec"].get("serviceAccountName").cloned() {
-        merged["spec"]["serviceAccount"] = name;
-    }
+    crate::build::own_service_account_alias(&mut merged);
 
     // Other metadata of the members could make a Service select the pod, or add a sidecar.
     let mut inherited = members.metadata.unwrap_or_default();

@@ -254,10 +254,13 @@ fn daemon_set(cluster: &Cluster, asked: &JitsiProxy, config: &str) -> anyhow::Re
         },
     });
     let at = "spec.jitsi.proxy.podTemplate";
+    let mut pods = template::merge_other(pods, asked.pod_template.as_ref(), at)?;
+    template::own_service_account_alias(&mut pods);
+
     Ok(json!({ "spec": {
         "selector": { "matchLabels": names.proxy_selector() },
         // A Node keeps its proxy until the next one reaches a member.
         "updateStrategy": { "type": "RollingUpdate", "rollingUpdate": { "maxSurge": "25%", "maxUnavailable": 0 } },
-        "template": template::merge_other(pods, asked.pod_template.as_ref(), at)?,
+        "template": pods,
     } }))
 }

@@ -110,6 +110,15 @@ pub(crate) fn merge_other(
     Ok(template)
 }
 
+/// *Pure.* Repeats `serviceAccountName` of a pod template in the deprecated field `serviceAccount`.
+/// The API server stores both, so no pod changes. Unless the operator owns both, a removed name
+/// comes back from there.
+pub(crate) fn own_service_account_alias(template: &mut Value) {
+    if let Some(name) = template["spec"].get("serviceAccountName").cloned() {
+        template["spec"]["serviceAccount"] = name;
+    }
+}
+
 /// The path to the first field of `given` that `known` lacks.
 fn unknown_field(given: &Value, known: &Value) -> Option<String> {
     match given {

@@ -239,6 +239,9 @@ fn build(
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
     let mut sets = objects.iter_mut();
     if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
+        // The template has been hashed by now, so this causes no update.
+        build::own_service_account_alias(&mut set["spec"]["template"]);
+
         let annotations = &mut set["metadata"]["annotations"];
         annotations[OPERATOR] = cluster.settings.operator.as_str().into();
         annotations[KEEPS_MEMORY_LIMIT] =

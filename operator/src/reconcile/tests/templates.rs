@@ -1,4 +1,4 @@
-//! Secrets and claims follow their templates.
+//! Pods, Secrets and claims follow their templates.
 
 use serde_json::Value;
 
@@ -88,5 +88,26 @@ async fn a_faulty_template_is_named_and_changes_nothing() {
         let expected = format!("spec.secretTemplate.metadata.labels.{key}: {fault}");
         assert!(message.contains(&expected), "{message}");
         assert_all_have(&world, &json!(["a", null]));
+    }
+}
+
+#[tokio::test]
+async fn both_fields_of_a_service_account_are_set_and_removed() {
+    let mut world = World::new();
+    for name in [json!("calls"), Value::Null] {
+        let template = json!({ "spec": { "serviceAccountName": name } });
+        let jitsi = json!({ "release": "jitsi", "proxy": { "podTemplate": template } });
+        world.resource.spec.jitsi = serde_json::from_value(jitsi).expect("as in a manifest");
+        world.resource.spec.pod_template = serde_json::from_value(template).expect("a template");
+        for _ in 0..2 {
+            world.reconcile().await;
+        }
+
+        for (resource, object) in [("statefulsets", "xmpp"), ("daemonsets", "xmpp-jitsi-proxy")] {
+            let found = world.server.get(resource, object);
+            let pod = &found["spec"]["template"]["spec"];
+            assert_eq!(pod["serviceAccountName"], name, "{resource}");
+            assert_eq!(pod["serviceAccount"], name, "{resource}");
+        }
     }
 }
