@@ -26,7 +26,10 @@ fn valid_from(time: SystemTime) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let ca = CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key"));
+    let ca = CertifiedIssuer::self_signed(
+        params,
+        KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key"),
+    );
     let ca = ca.expect("a CA signs itself");
     write(dir.path(), "ca.crt", &ca.pem());
     let uri = "xmpp-cluster:node/xmpp1"
@@ -40,7 +43,7 @@ fn valid_from(time: SystemTime) -> tempfile::TempDir {
         ("peer", SanType::URI(uri)),
     ];
     for (file, name) in names {
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let mut params = CertificateParams::default();
         params.subject_alt_names.push(name);
         params.not_before = time.into();

@@ -53,7 +53,7 @@ impl Authority {
         let mut params = dated(name, now, days)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         Ok(Pair {
             certificate: params.self_signed(&key)?.pem(),
             key: key.serialize_pem(),
@@ -121,7 +121,7 @@ impl Authority {
     }
 
     fn sign(&self, params: &CertificateParams) -> Result<Pair, rcgen::Error> {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         Ok(Pair {
             certificate: params.signed_by(&key, &self.issuer)?.pem(),
             key: key.serialize_pem(),

@@ -16,7 +16,7 @@ pub(crate) struct Authority {
 
 impl Authority {
     pub(crate) fn new() -> Self {
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let certificate = params.self_signed(&key).expect("a CA certificate");
@@ -28,7 +28,7 @@ impl Authority {
 
     /// TLS of a node whose certificate carries the role `node/<name>`.
     pub(crate) fn node(&self, name: &str) -> Arc<NodeTls> {
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let mut params = CertificateParams::new(["127.0.0.1", "127.0.0.2"].map(str::to_owned))
             .expect("parameters");
         let role = format!("{ROLE}{name}").try_into().expect("an ASCII name");

@@ -80,7 +80,7 @@ impl Certificate {
             params
                 .distinguished_name
                 .push(DnType::CommonName, "localhost, self-signed");
-            let pair = KeyPair::generate()?;
+            let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
             let certificate = params.self_signed(&pair)?;
             let key = PrivatePkcs8KeyDer::from(pair.serialize_der());
             Ok(CertifiedKey::from_der(
@@ -256,8 +256,8 @@ mod tests {
     fn a_fault_names_its_file() {
         let place = tempfile::tempdir().expect("a directory");
         let at = |name: &str| place.path().join(name);
-        let pair = KeyPair::generate().expect("a key");
-        let other = KeyPair::generate().expect("a key");
+        let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
+        let other = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let signed = CertificateParams::default()
             .self_signed(&pair)
             .expect("a certificate");

@@ -34,7 +34,7 @@ pub(super) struct Written {
 impl CsrCommand {
     pub(super) fn execute(&self, dir: &Dir, output: Output) -> Result<Answer, Failure> {
         let params = Template::new(&self.attributes)?.params().map_err(local)?;
-        let key = KeyPair::generate().map_err(local)?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(local)?;
         let request = params.serialize_request(&key).map_err(local)?;
         let pem = request.pem().map_err(local)?;
         let name = &self.basename;

@@ -41,7 +41,7 @@ impl SelfsignedCommand {
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
         set_validity(&mut params, Timestamp::now(), self.days);
-        let key = KeyPair::generate().map_err(local)?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(local)?;
         let certificate = params.self_signed(&key).map_err(local)?.pem();
         let (name, key) = (&self.basename, key.serialize_pem());
         let [key, file] = dir.write_pair(name, "crt", &certificate, &key, self.force)?;

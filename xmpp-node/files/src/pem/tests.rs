@@ -11,7 +11,7 @@ struct Pair {
 }
 
 fn pair(name: &str) -> Pair {
-    let key = KeyPair::generate().expect("random numbers");
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("random numbers");
     let params = CertificateParams::new([name.to_owned()]).expect("a name");
     Pair {
         certificate: params.self_signed(&key).expect("signed").pem(),

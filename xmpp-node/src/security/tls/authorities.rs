@@ -75,7 +75,7 @@ impl NodeKey {
     /// # Errors
     /// The system gave no random numbers.
     pub fn generate() -> Result<Self> {
-        Ok(Self(KeyPair::generate()?))
+        Ok(Self(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?))
     }
 
     /// A certificate request (PKCS #10) in PEM.
@@ -163,7 +163,7 @@ impl Authorities {
         key: &NodeKey,
         certificate: &str,
     ) -> Result<()> {
-        let served_key = KeyPair::generate()?;
+        let served_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let served = self.domain.serve(domain, &served_key, Timestamp::now())?;
         let (internal, of_domain) = (&self.internal, &self.domain);
         for (files, certificate, key) in [
@@ -228,7 +228,7 @@ impl Authority {
             params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         }
         params.name_constraints = name_constraints;
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         Ok(Self {
             certificate: params.self_signed(&key)?.pem(),
             key: Secret::new(key.serialize_pem()),

@@ -121,7 +121,7 @@ impl TestPki {
     }
 
     fn issue_by(&self, ca: &CertifiedIssuer<'static, KeyPair>, name: &str, leaf: &Leaf<'_>) {
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let dns = leaf
             .dns
             .iter()
@@ -155,6 +155,6 @@ fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    let key = KeyPair::generate().expect("a key");
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
     CertifiedIssuer::self_signed(params, key).expect("a CA signs itself")
 }

@@ -218,7 +218,8 @@ impl Job<'_> {
             _ => account.new_order(&NewOrder::new(&identifiers)).await,
         };
         let order = order.context("the CA has not accepted the order")?;
-        let key = Zeroizing::new(KeyPair::generate()?.serialize_pem());
+        let key =
+            Zeroizing::new(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?.serialize_pem());
         self.record.order = Some(acme::Order {
             directory: settings.directory.clone(),
             url: bounded(order.url(), MAX_TEXT_BYTES)?,

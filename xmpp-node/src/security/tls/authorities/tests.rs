@@ -39,7 +39,7 @@ fn the_ca_for_clients_vouches_for_no_name_outside_the_domain() -> Result<()> {
         ("bank.test", false),
         ("badexample.test", false),
     ] {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let issued = authorities.domain.serve(name, &key, Timestamp::now())?;
         assert!(is_valid_for(&first(&issued)?, name));
         let found = is_issued_by(&issued, authorities.domain()?)?;
@@ -53,7 +53,9 @@ fn a_request_gets_the_role_of_a_node_whatever_it_asks_for() -> Result<()> {
     let authorities = Authorities::create(DOMAIN)?;
     let mut asked = CertificateParams::default();
     asked.subject_alt_names = vec![SanType::URI("xmpp-cluster:admin".try_into()?)];
-    let request = asked.serialize_request(&KeyPair::generate()?)?.pem()?;
+    let request = asked
+        .serialize_request(&KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?)?
+        .pem()?;
     let issued = authorities.sign("xmpp2", &request)?;
     let identity = PeerIdentity::of_certificate(&first(&issued)?)?;
     assert_eq!(identity, PeerIdentity::node("xmpp2"));
@@ -89,9 +91,11 @@ fn a_certificate_is_renewed_after_two_thirds_of_its_life_with_the_same_key() -> 
 #[test]
 fn a_certificate_of_another_ca_is_never_replaced() -> Result<()> {
     let ((dir, _), (_, other)) = (installed()?, installed()?);
-    let foreign = other
-        .domain
-        .serve(DOMAIN, &KeyPair::generate()?, Timestamp::now())?;
+    let foreign = other.domain.serve(
+        DOMAIN,
+        &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
+        Timestamp::now(),
+    )?;
     write(dir.path(), DOMAIN_NODE.certificate, &foreign)?;
     let then = Timestamp::now() + SignedDuration::from_hours(24 * 300);
     assert!(!renew(dir.path(), DOMAIN, then)?);
@@ -125,9 +129,11 @@ fn a_restored_ca_issues_the_certificate_and_the_replaced_one_is_kept() -> Result
 #[test]
 fn a_restore_keeps_a_certificate_of_a_third_ca_and_refuses_a_ca_with_a_wrong_key() -> Result<()> {
     let ((lost, _), (dir, _), (_, other)) = (installed()?, installed()?, installed()?);
-    let foreign = other
-        .domain
-        .serve(DOMAIN, &KeyPair::generate()?, Timestamp::now())?;
+    let foreign = other.domain.serve(
+        DOMAIN,
+        &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
+        Timestamp::now(),
+    )?;
     write(dir.path(), DOMAIN_NODE.certificate, &foreign)?;
     let mut ca = backup::export(lost.path())?;
     backup::adopt(dir.path(), DOMAIN, &ca, Timestamp::now())?;
