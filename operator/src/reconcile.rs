@@ -311,7 +311,8 @@ impl Reconciler {
         }
         done.note(self.correct_trust(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
-        done.bridges = self.reconcile_bridges(ctx, done).await?;
+        let bridges = self.reconcile_bridges(ctx, done).await;
+        done.bridges = done.note(bridges)?.unwrap_or_default();
         self.reconcile_settings(ctx, done).await?;
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;

@@ -770,11 +770,7 @@ spec:
                 nullable: true
                 properties:
                   anonymous:
-                    description: |-
-                      Anonymous login. Disabled by default.
-
-                      Deprecated: a later API version will have only `domains[].anonymous`, which also accepts
-                      an entry for `spec.domain`. This field keeps working.
+                    description: Anonymous login. Disabled by default.
                     nullable: true
                     properties:
                       enabled:
@@ -1075,9 +1071,6 @@ spec:
                     description: |-
                       The source of users and their passwords. If this field is not set, the operator does not change any users,
                       including users that it created earlier.
-
-                      Deprecated: a later API version will have only `domains[].usersFrom`, which also accepts
-                      an entry for `spec.domain`. This field keeps working.
                     nullable: true
                     properties:
                       secretRef:
@@ -4053,8 +4046,6 @@ spec:
                 description: |-
                   Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
                   unchanged.
-
-                  Deprecated: a later API version will have only `roomServices`. This field keeps working.
                 nullable: true
                 properties:
                   creators:

@@ -20,7 +20,7 @@ pub struct Verdict {
 pub fn is_problem(condition: &Condition) -> bool {
     let bad = match condition.type_.as_str() {
         "Progressing" | "UpdateAvailable" => return false,
-        "Conflict" | "Degraded" | "ErasurePending" => "True",
+        "Conflict" | "Degraded" | "ErasurePending" | "Isolated" => "True",
         _ => "False",
     };
 

@@ -65,6 +65,19 @@ def test_a_port_that_was_taken_meanwhile_is_replaced(bed: Bed, cluster: Cluster)
     assert cluster.told("NodePortTaken")
 
 
+@pytest.mark.slow
+def test_two_services_exchange_their_fixed_ports(cluster: Cluster) -> None:
+    for bridges, clients in ((FIXED + 2, FIXED + 3), (FIXED + 3, FIXED + 2)):
+        service = {"type": "nodePort", "nodePorts": {"xmpp-client": clients}}
+        change(cluster, expose={"type": "nodePort", "members": [{"nodePorts": {"xmpp-component": bridges}}], "clientService": service})
+        assert node_ports(cluster) == {"xmpp-component": bridges}
+        assert node_ports(cluster, "xmpp-clients")["xmpp-client"] == clients
+
+    change(cluster, expose={"clientService": {"ports": ["xmpps-client"]}})
+    assert set(node_ports(cluster, "xmpp-clients")) == {"xmpps-client"}
+    change(cluster, expose=None)
+
+
 def test_clients_connect_through_one_service_at_a_fixed_port(bed: Bed, cluster: Cluster) -> None:
     change(cluster, expose={"type": "none", "clientService": {"type": "nodePort", "nodePorts": {"xmpps-client": FIXED}}})
     assert set(node_ports(cluster, "xmpp-clients")) == {"xmpp-client", "xmpps-client"}

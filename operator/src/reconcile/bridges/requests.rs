@@ -72,10 +72,20 @@ impl Setting for Requests<'_> {
 
 async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<()> {
     let name = bridge_of(request);
-    let Err(failure) = run.ctx.ask(&run.leader.name, request).await else {
-        run.changed = true;
-        run.events.push(event_of(request.name(), name));
-        return Ok(());
+    let failure = match run.ctx.ask(&run.leader.name, request).await {
+        Err(failure) => failure,
+        Ok(response) => {
+            // The next reconciliation may be unable to read the secret, and must not doubt it.
+            if let Response::Bridge(bridge) = response
+                && let Some(new) = bridge.secrets.last()
+            {
+                let own = pass.holder(&name).generation.get_or_insert(new.generation);
+                *own = new.generation.min(*own);
+            }
+            run.changed = true;
+            run.events.push(event_of(request.name(), name));
+            return Ok(());
+        }
     };
 
     // What an application asks for must not fail the cluster's reconciliation.
