@@ -68,7 +68,7 @@ fn part(seed: u64) -> String {
     for host in &mut world.hosts {
         host.excused = u64::MAX;
     }
-    world.liveness = Some(Liveness::default());
+    world.liveness = Some(Liveness::new(world.network.distances().round_trips));
     (0..8000).for_each(|_| world.step(false));
     let ready = world.hosts.iter().filter(|host| host.is_ready());
     let ready: Vec<&str> = ready.map(|host| host.name.as_str()).collect();

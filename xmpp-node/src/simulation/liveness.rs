@@ -52,7 +52,7 @@ pub(super) struct Liveness {
     health: Health,
     round_trip: u64,
     /// The round trips between the regions, and when nodes must have got used to them.
-    distances: Option<([u64; REGIONS], u64)>,
+    distances: ([u64; REGIONS], u64),
     nodes: BTreeMap<usize, Watched>,
     visitors: Vec<Visitor>,
     visitors_ever: u16,
@@ -82,13 +82,17 @@ struct Probe {
     ready: u64,
 }
 
-impl Default for Liveness {
-    fn default() -> Self {
+impl Liveness {
+    /// The user of all its clients.
+    pub(super) const USER: &str = "visitor";
+
+    /// For a cluster that was founded with these round trips between its regions.
+    pub(super) fn new(round_trips: [u64; REGIONS]) -> Self {
         Self {
             probes: true,
             health: Health::default(),
             round_trip: 0,
-            distances: None,
+            distances: (round_trips, 0),
             nodes: BTreeMap::new(),
             visitors: Vec::new(),
             visitors_ever: 0,
@@ -97,11 +101,6 @@ impl Default for Liveness {
             differing: BTreeMap::new(),
         }
     }
-}
-
-impl Liveness {
-    /// The user of all its clients.
-    pub(super) const USER: &str = "visitor";
 
     /// A bound in milliseconds.
     pub(super) const fn limit(&self, Bound(time, round_trips): Bound) -> u64 {
@@ -154,7 +153,7 @@ impl Liveness {
             self.outage
         );
         let (round_trips, recovery) = (network.distances().round_trips, self.limit(RECOVERY));
-        let (known, used_to) = self.distances.get_or_insert((round_trips, 0));
+        let (known, used_to) = &mut self.distances;
         if *known != round_trips {
             (*known, *used_to) = (round_trips, now + recovery);
         }

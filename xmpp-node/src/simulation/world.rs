@@ -32,6 +32,8 @@ use crate::security::tls::test_pki::TestPki;
 const ROUGH: u64 = 10_000;
 /// Milliseconds in which everything must come to rest after the last fault.
 const REST: u64 = 40_000;
+/// Milliseconds for which the members must then stay the same.
+const STEADY: u64 = 1000;
 /// A file system in memory, where syncs take no time.
 const MEMORY: &str = "/dev/shm";
 /// Bytes that must be free there: in containers it is often small.
@@ -202,7 +204,7 @@ impl World {
     /// Waits until each node serves a client, and checks liveness from then on.
     pub(super) fn watch(&mut self) {
         add_user(self, 0, Liveness::USER);
-        self.liveness = Some(Liveness::default());
+        self.liveness = Some(Liveness::new(self.setup.distances.round_trips));
         self.until("each node serves a client", REST, Self::serves);
     }
 
@@ -253,15 +255,20 @@ impl World {
             self.step(true);
         }
         faults.end(&mut self);
-        let began = self.now;
-        while !self.is_complete() && self.now < began + REST / 2 {
+
+        // A removal that was asked for just before may still be under way.
+        let (began, mut complete_since) = (self.now, self.now);
+        while self.now < (complete_since + STEADY).min(began + REST / 2) {
             self.step(false);
+            if !self.is_complete() {
+                complete_since = self.now;
+            }
             if (self.now - began).is_multiple_of(5000) {
                 self.administer();
             }
         }
         self.until("all are members again", REST / 2, Self::is_complete);
-        let settled = self.now - began;
+        let settled = self.now - began - STEADY;
         let chat = match self.chat.is_some() {
             true => Chat::end(&mut self) + ", ",
             false => String::new(),
