@@ -19,6 +19,9 @@ START = 120
 
 def free_port() -> int:
     with socket.create_server(("127.0.0.1", 0)) as server:
+        # In TIME_WAIT, the port is given to nobody else for a minute, and a server can still listen on it.
+        with socket.create_connection(server.getsockname()):
+            server.accept()[0].close()
         return server.getsockname()[1]
 
 
