@@ -132,7 +132,7 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
         // A busy disk may delay everything for a second.
         let words = "--crowd 16 --for 2s --rounds 1 -o json --part";
         let threads = ["--threads", "2"].into_iter().filter(|_| part == "feed");
-        let arguments: Vec<&str> = words.split(' ').chain([part]).chain(threads).collect();
+        let arguments: Vec<&str> = words.split(' ').chain(part.split(' ')).chain(threads).collect();
         // The benchmark itself fails if a stanza is missing, or a roster is not full.
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
         // The last case of `busy` is the one without XEP-0198.
@@ -164,7 +164,7 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
 fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
     let measure = |part: &str, cases: &[(&str, &str)]| {
         let words = "--people 20 --lean --for 100ms --rounds 1 -o json --part";
-        let arguments: Vec<&str> = words.split(' ').chain([part]).collect();
+        let arguments: Vec<&str> = words.split(' ').chain(part.split(' ')).collect();
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
         let runs = list(&report["parts"][0], "runs")?;
         for (case, figure) in cases {
