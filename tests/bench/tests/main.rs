@@ -132,7 +132,11 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
         // A busy disk may delay everything for a second.
         let words = "--crowd 16 --for 2s --rounds 1 -o json --part";
         let threads = ["--threads", "2"].into_iter().filter(|_| part == "feed");
-        let arguments: Vec<&str> = words.split(' ').chain(part.split(' ')).chain(threads).collect();
+        let arguments: Vec<&str> = words
+            .split(' ')
+            .chain(part.split(' '))
+            .chain(threads)
+            .collect();
         // The benchmark itself fails if a stanza is missing, or a roster is not full.
         let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
         // The last case of `busy` is the one without XEP-0198.
