@@ -19,6 +19,8 @@ mod domains;
 mod erasure;
 mod erasure_size;
 mod error;
+#[cfg(feature = "v0_5")]
+mod events;
 mod federation;
 mod invitation;
 mod jitsi;
@@ -53,6 +55,8 @@ pub use self::erasure::{
 };
 pub use self::erasure_size::{ErasureScope, ErasureSize};
 pub use self::error::{AdminError, ErrorCode};
+#[cfg(feature = "v0_5")]
+pub use self::events::*;
 pub use self::federation::*;
 pub use self::invitation::*;
 pub use self::jitsi::{
@@ -155,6 +159,9 @@ declare::responses! {
     WebAccounts(Vec<WebAccount>),
     /// The ACME settings and certificates.
     Acme(Box<AcmeState>),
+    /// A page of events.
+    #[cfg(feature = "v0_5")]
+    Events(EventPage),
     /// An invitation.
     Invitation(Box<Invitation>),
     /// A new invitation of a user or a password reset, with its links.

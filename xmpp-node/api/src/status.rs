@@ -174,6 +174,10 @@ pub struct NodeStatus {
     /// The snapshot that this node is receiving or installing, for example while it joins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incoming_snapshot: Option<IncomingSnapshot>,
+    /// The webhooks of applications, sorted by application.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub webhooks: Vec<crate::admin::WebhookStatus>,
     /// The certificates from ACME, if it is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<crate::admin::AcmeStatus>,

@@ -97,6 +97,8 @@ pub fn sample(number: u64) -> NodeStatus {
         unusable_names: Vec::new(),
         #[cfg(feature = "v0_5")]
         removed_users_listed: Vec::new(),
+        #[cfg(feature = "v0_5")]
+        webhooks: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
         #[cfg(feature = "v0_5")]

@@ -708,6 +708,35 @@ declare::requests! {
     /// Shows the ACME settings, and the certificate or the failure of each name.
     "show_acme" ShowAcme {} -> Box<AcmeState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Returns the next events of an application, and optionally waits for one.
+    #[cfg(feature = "v0_5")]
+    "read_events" ReadEvents {
+        /// The name of the application. Only administrators need it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        application: Option<String>,
+        /// The `next` of the previous page, the ID of an event, `now`, or `start` (the default).
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+        /// How long to wait if there is no event, 0 (the default) to 60.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        wait_seconds: Option<u32>,
+        /// The maximum number of events, 1 to 100 (the default).
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<u32>,
+    } -> super::EventPage,
+        role: Admin, writes: false, runs: CaughtUp,
+        check: [super::check::events::read(after.as_deref(), *wait_seconds, *limit)],
+        object: [application.as_ref()?], change: [];
+    /// Makes the webhook of an application skip or repeat events.
+    #[cfg(feature = "v0_5")]
+    "seek_application" SeekApplication {
+        /// The name of the application.
+        name: String,
+        /// The ID of the event after which delivery continues, `start`, or `now`.
+        after: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [super::check::events::position(after)],
+        object: [name], change: [format!("after={after}")];
     /// Adds or changes a web account on all members, and ends the account's sessions.
     "put_web_account" PutWebAccount {
         /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.

@@ -4,6 +4,8 @@ pub(super) mod abuse;
 pub(super) mod acme;
 pub(super) mod chat;
 pub(super) mod domains;
+#[cfg(feature = "v0_5")]
+pub(super) mod events;
 pub(super) mod invitations;
 pub(super) mod store;
 mod upload;
