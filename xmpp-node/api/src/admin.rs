@@ -7,6 +7,8 @@
 
 mod abuse;
 mod acme;
+#[cfg(feature = "v0_5")]
+mod applications;
 mod audit;
 pub mod call;
 mod chat;
@@ -25,6 +27,8 @@ mod federation;
 mod invitation;
 mod jitsi;
 pub mod merge;
+#[cfg(feature = "v0_5")]
+mod names;
 mod rooms;
 mod search;
 mod secret;
@@ -43,6 +47,8 @@ pub use self::abuse::{
     Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
 };
 pub use self::acme::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
+#[cfg(feature = "v0_5")]
+pub use self::applications::*;
 pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
@@ -64,6 +70,8 @@ pub use self::jitsi::{
     JitsiProgram, JitsiStatus, Participant, Videobridge,
 };
 use self::merge::{ImportedOwner, Merged};
+#[cfg(feature = "v0_5")]
+pub use self::names::{NameKind, NameVisitor};
 pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
@@ -159,6 +167,12 @@ declare::responses! {
     WebAccounts(Vec<WebAccount>),
     /// The ACME settings and certificates.
     Acme(Box<AcmeState>),
+    /// One application.
+    #[cfg(feature = "v0_5")]
+    Application(Box<ApplicationState>),
+    /// All applications, sorted by name.
+    #[cfg(feature = "v0_5")]
+    Applications(Vec<ApplicationState>),
     /// A page of events.
     #[cfg(feature = "v0_5")]
     Events(EventPage),

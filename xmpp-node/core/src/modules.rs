@@ -46,6 +46,7 @@ modules! {
     origins::Origins(Command),
     incarnation::Incarnations(Command),
     web_accounts::WebAccounts(Command),
+    applications::Applications(Command),
     acme::Acme(Command),
     federation::Federation(Command),
     sizing::Sizing,

@@ -9,6 +9,7 @@
 //! | `runs` | where and when it [`Runs`] |
 //! | `check` | the validations; the first error is reported |
 //! | `object`, `change` | the texts for the audit log, if any |
+//! | `scopes`, `names` | only if applications may make the request: the scopes, of which they need one, and each field that names a user, a room or a domain (`names.rs`) |
 //!
 //! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after its
 //! comment. Without the feature, `check`, `object` and `change` see the default of such a field.
@@ -18,6 +19,8 @@
 use std::collections::BTreeSet;
 
 use super::RequiredRole::{Admin, Backup, Reader};
+#[cfg(feature = "v0_5")]
+use super::check::applications;
 use super::check::{abuse, acme, chat, domains, *};
 use super::*;
 use crate::address::HostPort;
@@ -187,25 +190,29 @@ declare::requests! {
         replace: bool,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("password", secret_fault(password))],
-        object: [name], change: [replace.then_some("password")?];
+        object: [name], change: [replace.then_some("password")?],
+        scopes: [Users], names: [address("name", name)];
     /// Removes a user, closes the user's streams, and returns errors for the queued stanzas.
     "remove_user" RemoveUser {
         /// Name of the user.
         name: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Lists the users.
     "list_users" ListUsers {} -> Vec<User>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Searches for users.
     "find_users" FindUsers(body: Search) -> UserPage,
-        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [],
+        scopes: [Users], names: [domain("domain", &mut body.domain)];
     /// Shows a user, with its state and its devices.
     "show_user" ShowUser {
         /// Name of the user.
         name: String,
     } -> Box<UserDetails>,
-        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Changes the display name and the shared groups of a user atomically.
     "set_user" SetUser {
         /// Name of the user.
@@ -218,19 +225,22 @@ declare::requests! {
         groups: Option<Vec<String>>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name],
-        change: [audit::user(display_name.as_deref(), groups.as_deref())];
+        change: [audit::user(display_name.as_deref(), groups.as_deref())],
+        scopes: [Users], names: [user("name", name)];
     /// Ends the sessions of a user and rejects new logins. The user's data is kept.
     "disable_user" DisableUser {
         /// Name of the user.
         name: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Lets a disabled user log in again.
     "enable_user" EnableUser {
         /// Name of the user.
         name: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Confirms that an account belongs to the person who has its name in the domain's directory.
     "link_user" LinkUser {
         /// Name of the user.
@@ -245,7 +255,8 @@ declare::requests! {
         resource: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), resource_fault(resource)],
-        object: [format!("{name}/{resource}")], change: [];
+        object: [format!("{name}/{resource}")], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Enables the default room service or changes its permissions. Changing its domain destroys its rooms.
     "serve_rooms" ServeRooms {
         /// The domain of the rooms; by default `conference.<XMPP domain>`.
@@ -268,13 +279,15 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Searches for chat rooms.
     "find_rooms" FindRooms(body: Search) -> RoomPage,
-        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [],
+        scopes: [Rooms], names: [domain("domain", &mut body.domain)];
     /// Shows a chat room and its occupants.
     "show_room" ShowRoom {
         /// The room's address. The domain can be omitted for the default room service.
         name: String,
     } -> RoomDetails,
-        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Rooms], names: [room("name", name)];
     /// Creates a persistent chat room. Fails if the room exists.
     "create_room" CreateRoom {
         /// Name of the room.
@@ -288,7 +301,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
-        object: [name], change: [audit::room(settings, affiliations)];
+        object: [name], change: [audit::room(settings, affiliations)],
+        scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
     /// Changes a chat room atomically.
     "set_room" SetRoom {
         /// Name of the room.
@@ -302,13 +316,15 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
-        object: [name], change: [audit::room(settings, affiliations)];
+        object: [name], change: [audit::room(settings, affiliations)],
+        scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
     /// Destroys a chat room.
     "destroy_room" DestroyRoom {
         /// Name of the room.
         name: String,
     } -> Done,
-        role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [],
+        scopes: [Rooms], names: [room("name", name)];
     /// Shows the queue limits and module budgets.
     "show_limits" ShowLimits {} -> ClusterLimits,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -482,7 +498,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), field("password", password.as_ref().and_then(secret_fault))], object: [name],
-        change: [];
+        change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Gives a user a new name in the same domain, with all data, contacts and room affiliations, and ends the user's sessions.
     "rename_user" RenameUser {
         /// Name of the user.
@@ -501,7 +518,8 @@ declare::requests! {
         device: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), device_fault(device)], object: [name],
-        change: [format!("device={device}")];
+        change: [format!("device={device}")],
+        scopes: [Users], names: [user("name", name)];
     /// Creates a single-use link with which a person creates an account. It replaces an earlier link for the same name.
     "invite_user" InviteUser {
         /// The new user's address. The domain can be omitted for the first domain. By default, the person chooses a name.
@@ -516,7 +534,8 @@ declare::requests! {
     } -> InvitationLink,
         role: Admin, writes: true, runs: CaughtUp,
         check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds)],
-        object: [name.as_ref().or(domain.as_ref())?], change: [];
+        object: [name.as_ref().or(domain.as_ref())?], change: [],
+        scopes: [Users], names: [invitee(name, domain)];
     /// Creates a single-use link with which a user sets a new password, which ends the user's sessions. It replaces an
     /// earlier link for that user.
     "reset_password" ResetPassword {
@@ -527,7 +546,8 @@ declare::requests! {
         valid_seconds: Option<u32>,
     } -> InvitationLink,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), invitations::lifetime(*valid_seconds)],
-        object: [name], change: [];
+        object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
     /// Lists the pending invitations of users and password resets, without their links.
     "list_user_invitations" ListUserInvitations {
         /// If set, only those for or by this user are listed.
@@ -562,7 +582,8 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [abuse::limit(*limit)], object: [], change: [];
     /// Searches the messages of a user or a room.
     "find_messages" FindMessages(body: Box<MessageSearch>) -> MessagePage,
-        role: Admin, writes: false, runs: CaughtUp, check: [abuse::search(body)], object: [body.owner], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [abuse::search(body)], object: [body.owner], change: [],
+        scopes: [History], names: [address("owner", &mut body.owner)];
     /// Deletes one message from the archive of a user, or from the archive and the history of a room.
     "delete_message" DeleteMessage {
         /// The address of the user or the room.
@@ -571,7 +592,8 @@ declare::requests! {
         id: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [];
+        check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [],
+        scopes: [History], names: [address("owner", owner)];
     /// Shows an uploaded file.
     "show_file" ShowFile {
         /// The file's URL.
@@ -737,6 +759,43 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [super::check::events::position(after)],
         object: [name], change: [format!("after={after}")];
+    /// Adds an application or replaces its settings. Identical settings cause no change.
+    #[cfg(feature = "v0_5")]
+    "put_application" PutApplication {
+        /// The settings.
+        application: Box<Application>,
+        /// All valid tokens, one or two, the newer one last. By default, the application keeps its tokens, and the node
+        /// generates one for a new application.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        tokens: Option<Vec<Secret>>,
+    } -> Box<ApplicationState>,
+        role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
+        object: [application.name], change: [];
+    /// Adds a second token to an application and returns it. Fails if the application already has two.
+    #[cfg(feature = "v0_5")]
+    "rotate_application" RotateApplication {
+        /// Name of the application.
+        name: String,
+    } -> Box<ApplicationState>,
+        role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
+    /// Revokes the older token of an application. Also succeeds if the application has only one.
+    #[cfg(feature = "v0_5")]
+    "retire_application_token" RetireApplicationToken {
+        /// Name of the application.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
+    /// Removes an application, which revokes its tokens. Its user is kept.
+    #[cfg(feature = "v0_5")]
+    "remove_application" RemoveApplication {
+        /// Name of the application.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
+    /// Lists the applications, without their tokens.
+    #[cfg(feature = "v0_5")]
+    "list_applications" ListApplications {} -> Vec<ApplicationState>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Adds or changes a web account on all members, and ends the account's sessions.
     "put_web_account" PutWebAccount {
         /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.

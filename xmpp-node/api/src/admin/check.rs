@@ -2,6 +2,8 @@
 
 pub(super) mod abuse;
 pub(super) mod acme;
+#[cfg(feature = "v0_5")]
+pub(super) mod applications;
 pub(super) mod chat;
 pub(super) mod domains;
 #[cfg(feature = "v0_5")]

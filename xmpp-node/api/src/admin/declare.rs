@@ -77,7 +77,8 @@ macro_rules! requests {
         )*})?
         $(($body:ident: $body_type:ty))?
         -> $response:ty, role: $role:expr, writes: $writes:literal, runs: $runs:ident,
-        check: [$($check:expr),*], object: [$($object:expr)?], change: [$($change:expr)?];
+        check: [$($check:expr),*], object: [$($object:expr)?], change: [$($change:expr)?]
+        $(, scopes: [$($scope:ident),+], names: [$($kind:ident $arguments:tt),*])?;
     )*) => {
         /// A request to a node. Externally tagged: the tag is the last part of the path.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -173,6 +174,33 @@ macro_rules! requests {
                         declare::requests!(@text $($change)?)
                     }
                 )*}
+            }
+
+            /// An application needs one of these scopes for the request of this name. Without any,
+            /// the request is only for administrators.
+            #[cfg(feature = "v0_5")]
+            #[must_use]
+            pub fn scopes(name: &str) -> &'static [Scope] {
+                match name {
+                    $($name => &[$($(Scope::$scope),+)?],)*
+                    _ => &[],
+                }
+            }
+
+            /// Visits each field that names a user, a room or a domain, if the request has scopes.
+            ///
+            /// # Errors
+            /// The first error of the visitor.
+            #[cfg(feature = "v0_5")]
+            pub fn visit_names(&mut self, visitor: &mut NameVisitor<'_>) -> Result<(), AdminError> {
+                let mut names = names::Names(visitor);
+                match self {$(
+                    $(#[cfg $cfg])?
+                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
+                        $($(names.$kind $arguments?;)*)?
+                    }
+                )*}
+                Ok(())
             }
 
             /// Deserializes the response to this request. It ignores what a later release has

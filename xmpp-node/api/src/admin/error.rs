@@ -105,6 +105,15 @@ pub enum ErrorCode {
     Internal,
     /// There is no such message, file or other object.
     NotFound,
+    /// The token of an application is missing or not valid.
+    #[cfg(feature = "v0_5")]
+    Unauthorized,
+    /// The body of an application's request is too large.
+    #[cfg(feature = "v0_5")]
+    TooLarge,
+    /// An application has exceeded a limit. Retry later.
+    #[cfg(feature = "v0_5")]
+    TooManyRequests,
 }
 
 impl ErrorCode {
@@ -130,6 +139,12 @@ impl ErrorCode {
             Self::Internal => 500,
             Self::Unavailable => 503,
             Self::Timeout => 504,
+            #[cfg(feature = "v0_5")]
+            Self::Unauthorized => 401,
+            #[cfg(feature = "v0_5")]
+            Self::TooLarge => 413,
+            #[cfg(feature = "v0_5")]
+            Self::TooManyRequests => 429,
         }
     }
 }

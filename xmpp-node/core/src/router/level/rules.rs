@@ -283,6 +283,8 @@ impl Level {
     pub const FOCUS_REQUEST_FILTER: Self = V0_5;
     /// The stored token keys of a domain can be on the curve P-521.
     pub const P521_KEYS: Self = V0_5;
+    /// Applications, and the commands that change a roster.
+    pub const APPLICATIONS: Self = V0_5;
     /// The sealed upload settings can name the addressing style of the bucket.
     pub const BUCKET_STYLE: Self = V0_5;
     /// Imports remember what they have withdrawn, and can refuse to give it back.

@@ -26,6 +26,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("store", "shares"),
     ("erasure", "store"),
     ("accounts", "erasure"),
+    ("applications", "accounts"),
     ("disco", "erasure federation"),
     ("version", "disco"),
     ("shared_roster", "accounts"),

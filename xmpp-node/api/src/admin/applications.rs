@@ -1,0 +1,117 @@
+//! Applications: back ends that make some of the admin requests on the HTTPS port, with a token.
+
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Secret;
+
+/// The path of the requests of applications, which the name of a request follows.
+pub const API_PATH: &str = "/api/v1/";
+/// The path of an incoming hook, which the token follows.
+pub const HOOK_PATH: &str = "/api/hook/";
+/// The default of [`Application::requests_per_second`].
+pub const DEFAULT_REQUESTS_PER_SECOND: u32 = 100;
+
+/// The settings of an application.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Application {
+    /// The name: 1 to 63 lower-case letters, digits and `-`.
+    pub name: String,
+    /// The requests that it may make.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub scopes: Vec<Scope>,
+    /// The domains of the users and rooms on which it may act, at most 64. By default, these are
+    /// the first domain and its room services.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub domains: Vec<String>,
+    /// The user as whom it sends, which is created without a password if it does not exist. By
+    /// default, it keeps its user, or gets one with its own name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The room or user to which its incoming hook posts. A name without `@` is a room. An
+    /// application with a hook has no scopes, because its token is part of a URL.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub post_to: Option<String>,
+    /// Its rate limit on each node, 1 to 100 000; by default 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests_per_second: Option<u32>,
+}
+
+/// An application as the cluster has it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ApplicationState {
+    /// Its settings, with full addresses. `user` is absent if that user was removed.
+    pub application: Application,
+    /// Whether two tokens are valid.
+    pub rotating: bool,
+    /// The token that this request has generated. The cluster stores only its hash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<Secret>,
+    /// The public URL of the HTTPS port, if the cluster knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+}
+
+/// A group of requests that an application may make.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Scope {
+    /// Manage users and their rosters. This includes setting passwords, and so taking accounts over.
+    Users,
+    /// Manage rooms.
+    Rooms,
+    /// Send messages as the application's own user.
+    Send,
+    /// Send messages as any user of the application's domains.
+    SendAs,
+    /// Read and delete archived messages.
+    History,
+    /// Read events.
+    Events,
+}
+
+impl Scope {
+    /// All scopes.
+    pub const ALL: [Self; 6] = [
+        Self::Users,
+        Self::Rooms,
+        Self::Send,
+        Self::SendAs,
+        Self::History,
+        Self::Events,
+    ];
+
+    /// The name in JSON and on the command line.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Users => "users",
+            Self::Rooms => "rooms",
+            Self::Send => "send",
+            Self::SendAs => "send_as",
+            Self::History => "history",
+            Self::Events => "events",
+        }
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl FromStr for Scope {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let found = Self::ALL.into_iter().find(|it| it.name() == text);
+        found.ok_or("must be users, rooms, send, send_as, history or events")
+    }
+}

@@ -1,0 +1,303 @@
+//! Applications: back ends that make requests over HTTP. Nodes check their tokens and scopes.
+//!
+//! Only the hash of a token enters the log. An application follows the renaming of a user, and
+//! forgets removed users and domains, so that it gains nothing when a name is used again.
+//!
+//! Bounds: [`APPLICATIONS`] applications. The node bounds the size of each.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use super::accounts::local_accounts::{self, Mark};
+use super::accounts::{self, registered};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Event, Module, Stored};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
+
+/// The maximum number of applications.
+pub const APPLICATIONS: usize = 256;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Applications(());
+
+const THIS: Applications = Applications(());
+
+/// An application.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Application {
+    /// Its name.
+    pub name: String,
+    /// Rises with each change; 0 for an application that does not exist yet.
+    pub version: u64,
+    /// The requests that it may make.
+    pub scopes: BTreeSet<Scope>,
+    /// The domains that an administrator has named. Use [`Self::covers`], which knows the default.
+    pub domains: Vec<String>,
+    /// The user as whom it sends, unless that user was removed.
+    pub user: Option<Jid>,
+    /// The room or user to which its incoming hook posts.
+    pub post_to: Option<Jid>,
+    /// Its rate limit on each node, if not the default.
+    pub requests_per_second: Option<u32>,
+    /// One token, or two during a rotation, the newer one last.
+    pub tokens: Vec<TokenHash>,
+}
+
+/// A group of requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Scope {
+    /// Users and their rosters.
+    Users,
+    /// Rooms.
+    Rooms,
+    /// Messages from the application's own user.
+    Send,
+    /// Messages from any user of its domains.
+    SendAs,
+    /// Archived messages.
+    History,
+    /// Events.
+    Events,
+}
+
+/// The SHA-256 of a token. A token is random, so it needs neither a salt nor a slow hash function.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenHash([u8; 32]);
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Adds or replaces an application, and creates its user if necessary.
+    Put {
+        /// The application, with the version that it has at present.
+        application: Box<Application>,
+        /// Whether its user may be an existing account with which somebody can log in.
+        adopts_user: bool,
+        /// The maximum number of users.
+        most_users: u32,
+    },
+    /// Removes the application with this name. Its user stays.
+    Remove(String),
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Table {
+    /// The number of changes so far.
+    version: u64,
+    by_name: BTreeMap<String, Application>,
+}
+
+/// All applications, sorted by name.
+#[must_use]
+pub fn all(router: &Router) -> impl ExactSizeIterator<Item = &Application> {
+    router.state(THIS).by_name.values()
+}
+
+/// The application with this name.
+#[must_use]
+pub fn get<'a>(router: &'a Router, name: &str) -> Option<&'a Application> {
+    router.state(THIS).by_name.get(name)
+}
+
+/// The application that has this token.
+#[must_use]
+pub fn with_token(router: &Router, token: TokenHash) -> Option<&Application> {
+    all(router).find(|it| it.tokens.contains(&token))
+}
+
+impl TokenHash {
+    /// The hash of a token.
+    #[must_use]
+    pub fn of(token: &str) -> Self {
+        let hash = digest(&SHA256, token.as_bytes());
+        Self(hash.as_ref().try_into().expect("SHA-256 has 32 bytes"))
+    }
+}
+
+impl Application {
+    /// Whether it has a scope.
+    #[must_use]
+    pub fn has(&self, scope: Scope) -> bool {
+        self.scopes.contains(&scope)
+    }
+
+    /// Whether it may act on the users or rooms at a domain. The tenants of a room service belong
+    /// to that service.
+    #[must_use]
+    pub fn covers(&self, router: &Router, domain: &str) -> bool {
+        let is_named = |domain: &str| self.domains.iter().any(|it| it == domain);
+        if router.is_local(domain) {
+            return is_named(domain) || self.domains.is_empty() && domain == router.domain();
+        }
+
+        router
+            .service_of(domain)
+            .is_some_and(|service| match self.domains.is_empty() {
+                true => router.domain_above(service) == router.domain(),
+                false => is_named(domain) || is_named(service),
+            })
+    }
+
+    /// The domain of a user whom it names without one.
+    #[must_use]
+    pub fn user_domain<'a>(&'a self, router: &'a Router) -> &'a str {
+        let named = self.domains.iter().find(|it| router.is_local(it));
+        named.map_or_else(|| router.domain(), String::as_str)
+    }
+}
+
+impl Module for Applications {
+    const SINCE: Level = Level::APPLICATIONS;
+
+    type State = Table;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Put {
+                application,
+                adopts_user,
+                most_users,
+            } => put(cx, *application, adopts_user, most_users),
+            Command::Remove(name) => {
+                get(cx, &name).ok_or(ConfigureError::Unknown)?;
+                remove(cx, &name);
+                Ok(())
+            }
+        }
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::DomainChanged(domain) = event
+            && !cx.is_local(domain)
+        {
+            forget_domain(cx, domain);
+        }
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
+        replace_user(cx, user, None);
+    }
+
+    fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
+        replace_user(cx, old, Some(new));
+    }
+
+    fn digest_configuration(table: &Table, digest: &mut Digest) {
+        if table.version > 0 {
+            digest.add(&table.checksum());
+        }
+    }
+}
+
+fn put(
+    cx: &mut Effects<'_>,
+    new: Application,
+    adopts_user: bool,
+    most_users: u32,
+) -> Result<(), ConfigureError> {
+    let old = get(cx, &new.name);
+    if old.map_or(0, |it| it.version) != new.version {
+        return Err(ConfigureError::Changed);
+    }
+    if old.is_none() && all(cx).len() >= APPLICATIONS {
+        return Err(ConfigureError::Full);
+    }
+    let is_taken = |token: &TokenHash| with_token(cx, *token).is_some_and(|it| it.name != new.name);
+    if new.tokens.iter().any(is_taken) {
+        return Err(ConfigureError::InUse);
+    }
+
+    let keeps_user = old.is_some_and(|it| it.user == new.user);
+    if let Some(user) = new.user.as_ref().filter(|_| !keeps_user) {
+        provide_user(cx, user, adopts_user, most_users)?;
+    }
+
+    save(cx, new);
+    Ok(())
+}
+
+fn provide_user(
+    cx: &mut Effects<'_>,
+    jid: &Jid,
+    adopts: bool,
+    most: u32,
+) -> Result<(), ConfigureError> {
+    let user = jid.entity().ok_or(ConfigureError::Unknown)?;
+    let Some(existing) = cx.account(user) else {
+        cx.put_user(user, &[], most)?;
+        // A person who gets this name in the directory must not get the account.
+        return local_accounts::execute(
+            cx,
+            local_accounts::Command::Mark(jid.clone(), Mark::Local),
+        );
+    };
+
+    // A removed application leaves such an account, so that the removal can be reverted.
+    let is_left_over = existing.credentials.sealed.is_empty()
+        && accounts::account(cx, user.as_str())
+            .is_some_and(|it| it.subject.is_none() && *it.mark == Mark::Local);
+    match registered(cx, jid).is_ok() && (adopts || is_left_over) {
+        true => Ok(()),
+        false => Err(ConfigureError::Exists),
+    }
+}
+
+fn save(cx: &mut Effects<'_>, mut application: Application) {
+    let name = application.name.clone();
+    cx.change_state(THIS, |table| {
+        table.version += 1;
+        application.version = table.version;
+        table.by_name.insert(name, application);
+    });
+}
+
+fn remove(cx: &mut Effects<'_>, name: &str) {
+    cx.change_state(THIS, |table| table.by_name.remove(name));
+    // Only switching events on can fail.
+    let _ = events::put(cx, name, None);
+}
+
+fn replace_user(cx: &mut Effects<'_>, old: BareJid<'_>, new: Option<BareJid<'_>>) {
+    let is_old = |it: &Option<Jid>| it.as_ref().is_some_and(|it| it.as_str() == old.as_str());
+    let affected = all(cx).filter(|it| is_old(&it.user) || is_old(&it.post_to));
+
+    for mut application in affected.cloned().collect::<Vec<_>>() {
+        for field in [&mut application.user, &mut application.post_to] {
+            if is_old(field) {
+                *field = new.map(|it| it.to_jid());
+            }
+        }
+        save(cx, application);
+    }
+}
+
+fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
+    let affected = all(cx).filter(|it| it.domains.iter().any(|it| it == domain));
+
+    for mut application in affected.cloned().collect::<Vec<_>>() {
+        application.domains.retain(|it| it != domain);
+        // An empty list would stand for the first domain.
+        match application.domains.is_empty() {
+            true => remove(cx, &application.name),
+            false => save(cx, application),
+        }
+    }
+}
+
+impl Stored for Table {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    /// The version of an application stands for its fields, which never change without it.
+    fn checksum(&self) -> u64 {
+        let each = self.by_name.values();
+        each.map(|it| checksum_numbers([checksum(&it.name), it.version]))
+            .fold(self.version, u64::wrapping_add)
+    }
+}
