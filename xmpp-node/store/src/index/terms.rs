@@ -88,9 +88,11 @@ impl Prefix {
 
 /// The terms of a block.
 pub(crate) struct Document {
-    /// For each term, a bit for each row.
-    masks: Vec<u128>,
-    terms: Vec<Term>,
+    /// For each possible term, its position in `terms`, counted from 1, or else 0. A table of the
+    /// masks themselves would be eight times as large, and is cleared for each block.
+    positions: Vec<u16>,
+    /// The terms that occur, with a bit for each row.
+    terms: Vec<(Term, u128)>,
     rows: usize,
     bytes: usize,
 }
@@ -98,7 +100,7 @@ pub(crate) struct Document {
 impl Document {
     pub(crate) fn new() -> Self {
         Self {
-            masks: vec![0; (Kind::Tag as usize + 1) << BITS],
+            positions: vec![0; (Kind::Tag as usize + 1) << BITS],
             terms: Vec::new(),
             rows: 0,
             bytes: 0,
@@ -107,16 +109,19 @@ impl Document {
 
     /// Adds the next row, and returns whether the block takes another.
     pub(crate) fn push(&mut self, row: &Row) -> bool {
-        let mut add = |term: Term| {
-            let mask = &mut self.masks[usize::from(term.0)];
-            if *mask == 0 {
-                self.terms.push(term);
+        let bit = 1 << self.rows;
+        let mut add = |term: Term| match &mut self.positions[usize::from(term.0)] {
+            position @ 0 => {
+                self.terms.push((term, bit));
+                *position = self.terms.len() as u16;
             }
-            *mask |= 1 << self.rows;
+            position => self.terms[usize::from(*position) - 1].1 |= bit,
         };
+
         add(Term::of_tag(row.id.tag));
         Term::of_peer(&row.peer).into_iter().for_each(&mut add);
         grams(&row.searched_text(), add);
+
         self.rows += 1;
         self.bytes += row.data.0.len();
         self.rows < BLOCK_ROWS && self.bytes < BLOCK_BYTES
@@ -124,41 +129,42 @@ impl Document {
 
     /// Each term, with the offsets of the rows that have it.
     pub(crate) fn terms(&self) -> impl Iterator<Item = (Term, impl Iterator<Item = usize>)> {
-        self.terms.iter().map(|term| {
-            let mut mask = self.masks[usize::from(term.0)];
+        self.terms.iter().map(|&(term, mut mask)| {
             let offsets = std::iter::from_fn(move || {
                 let offset = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
                 mask &= mask - 1;
                 Some(offset)
             });
-            (*term, offsets)
+            (term, offsets)
         })
     }
 }
 
 /// Each n-gram depends only on its own characters, so the n-grams of a substring are among those of the text.
 fn grams(text: &str, mut found: impl FnMut(Term)) {
-    // The hashes and weights of the two n-grams that began last; no n-gram has more than three characters.
-    let mut open: [Option<(u64, u8)>; 2] = [None; 2];
+    // The hash and the weight of an n-gram that takes no further character.
+    const CLOSED: (u64, u8) = (0, GRAM_WEIGHT);
+
+    // The two n-grams that began last; no n-gram has more than three characters.
+    let (mut older, mut newer) = (CLOSED, CLOSED);
     for character in text.chars() {
         if character.is_ascii_whitespace() {
-            open = [None; 2];
+            (older, newer) = (CLOSED, CLOSED);
             continue;
         }
-        let mut extend = |gram: Option<(u64, u8)>| {
-            let (hash, sum) = gram?;
-            let (hash, sum) = (mix(hash, character as u64), sum + weight(character));
-            if sum >= GRAM_WEIGHT || is_word(character) && sum == weight(character) {
-                found(Term::new(Kind::Gram, hash));
+
+        let weight = weight(character);
+        let extend = |(hash, sum): (u64, u8)| (mix(hash, character as u64), sum + weight);
+        for gram in [older, newer] {
+            if (GRAM_WEIGHT - weight..GRAM_WEIGHT).contains(&gram.1) {
+                found(Term::new(Kind::Gram, extend(gram).0));
             }
-            if sum < GRAM_WEIGHT {
-                Some((hash, sum))
-            } else {
-                None
-            }
-        };
-        extend(open[0]);
-        open = [extend(open[1]), extend(Some((0, 0)))];
+        }
+
+        (older, newer) = (extend(newer), extend((0, 0)));
+        if is_word(character) {
+            found(Term::new(Kind::Gram, newer.0));
+        }
     }
 }
 
