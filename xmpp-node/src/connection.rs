@@ -78,7 +78,7 @@ pub(crate) use flood::Flood;
 pub(crate) use incoming::receive;
 use machine::Machine;
 pub(crate) use outgoing::Outgoing;
-pub(crate) use pacing::pace;
+pub(crate) use pacing::{pace, pace_author};
 pub(crate) use rate_limit::RateLimit;
 pub use rate_limit::Rates;
 use session::ServedSession;

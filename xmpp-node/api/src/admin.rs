@@ -32,6 +32,8 @@ mod names;
 mod rooms;
 mod search;
 mod secret;
+#[cfg(feature = "v0_5")]
+mod sending;
 mod settings;
 mod storage;
 mod survivors;
@@ -78,6 +80,8 @@ pub use self::rooms::{
 };
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
+#[cfg(feature = "v0_5")]
+pub use self::sending::{NewMessage, SentMessage};
 pub use self::settings::Settings;
 #[cfg(feature = "v0_5")]
 pub use self::storage::UploadLimits;
@@ -145,6 +149,9 @@ declare::responses! {
     TopConsumers(Vec<TopConsumers>),
     /// The results of a message search.
     Messages(MessagePage),
+    /// A message that was accepted.
+    #[cfg(feature = "v0_5")]
+    SentMessage(SentMessage),
     /// An uploaded file.
     File(UploadedFile),
     /// The addresses of rooms.

@@ -22,7 +22,8 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::store::{Completion, Deferred, Lookup, Owners, Page, Rows};
 use crate::router::{
-    ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, SessionKind, Tally,
+    Author, ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, SessionKind,
+    Tally,
 };
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
@@ -274,6 +275,8 @@ pub(crate) enum NoCommand {}
 /// An accepted stanza, with what the kernel knows of its way.
 pub(crate) struct Envelope<'a> {
     pub(crate) sender: SessionId,
+    /// The author, if the sender is [`SessionId::NONE`].
+    pub(crate) author: Option<&'a Author>,
     /// The kind of the sender. For a route, the real sender is the `from` of the stanza.
     pub(crate) origin: SessionKind,
     /// The domain by which it is routed.
@@ -281,6 +284,17 @@ pub(crate) struct Envelope<'a> {
     /// Whether a module [serves](Module::serves) that domain.
     pub(crate) to_service: bool,
     pub(crate) stanza: &'a RoutedStanza,
+}
+
+impl<'a> Envelope<'a> {
+    /// The JID of the sender, if that is a local user. It is bare if the user has no session.
+    pub(crate) fn client(&self, router: &'a Router) -> Option<&'a Jid> {
+        match self.author {
+            _ if !self.origin.is_client() => None,
+            Some(author) => Some(&author.jid),
+            None => Some(&router.session(self.sender)?.name),
+        }
+    }
 }
 
 /// An IQ request that the server itself answers.

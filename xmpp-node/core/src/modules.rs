@@ -41,6 +41,7 @@ modules! {
     accounts::Accounts(Command),
     abuse::Abuse(Command),
     devices::Devices(Command),
+    sending::Sending(Command),
     shared_roster::SharedRoster(Command),
     transfer::Transfer(Command),
     origins::Origins(Command),

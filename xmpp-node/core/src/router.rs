@@ -47,6 +47,7 @@
 //! 6. Nothing in the state grows without bound: see [`Limits`].
 
 mod apply;
+mod authors;
 mod bridges;
 mod checksum;
 mod configure;
@@ -81,6 +82,7 @@ use crate::shared_map::SharedMap;
 
 use apply::Context;
 pub use apply::{ApplyEvent, Refusal};
+pub use authors::{Author, Bounce};
 pub use bridges::shared::MAX_CONNECTIONS;
 pub use bridges::{Bridge, BridgeLimits, SealedSecret};
 pub use checksum::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap};

@@ -25,6 +25,7 @@ mod jitsi;
 mod majority;
 mod paging;
 mod rooms;
+mod sending;
 mod settings;
 mod size;
 mod storage;
@@ -178,6 +179,7 @@ impl Node {
             SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
             ShowUpload {} => self.upload_state(),
             ShowChat {} => self.chat(),
+            SendMessage(message) => self.send_message(&message, caller).await?,
             Import(import) => self.import(*import).await?,
             MergeImport(merge) => self.merge_import(*merge).await?,
             ListImported { rooms, after } => self.list_imported(rooms, after.as_deref())?,

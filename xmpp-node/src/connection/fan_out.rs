@@ -11,6 +11,7 @@
 //! small conference does not wait behind the hundreds who enter a large one. Their presences get only
 //! half of [`FAN_OUT`], so other rooms usually find space at once, and fewer deliveries precede theirs.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures::FutureExt as _;
@@ -18,6 +19,7 @@ use futures::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
 use xmpp_core::stanza::Kind;
 
+use super::flood::Flood;
 use crate::replication::meter::{Claim, Permits};
 use crate::replication::proposals::FAN_OUT;
 
@@ -33,6 +35,8 @@ const PRESENCES: usize = FAN_OUT / 2;
 pub struct Turns {
     left: Arc<Semaphore>,
     lines: Box<[Line]>,
+    /// What authors without a session have sent to each room.
+    pub(super) floods: std::sync::Mutex<HashMap<String, Flood>>,
 }
 
 #[derive(Debug)]
@@ -50,6 +54,7 @@ impl Default for Turns {
         Self {
             left: Arc::new(Semaphore::new(FAN_OUT)),
             lines: (0..LINES).map(line).collect(),
+            floods: std::sync::Mutex::default(),
         }
     }
 }

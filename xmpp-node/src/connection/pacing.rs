@@ -11,6 +11,7 @@ use super::fan_out::{Turn, is_large};
 use super::flood::Flood;
 use crate::observability::metrics::Paced;
 use crate::replication::meter::{Account, Claim};
+use crate::runtime::lock;
 
 /// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the stanza needs one, with the reason for
 /// which it may come later. Unless the stanza `is_metered`, it does not wait for its sender's account.
@@ -53,3 +54,34 @@ pub(crate) fn pace(
     }
     turn.map(|turn| (turn, reason))
 }
+
+/// Gets in line for a message without a session. Its caller has no stream that could be read more
+/// slowly, so `None` refuses the message while its room is flooded.
+pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Turn> {
+    let router = context.applied.router();
+    let account = context.applied.meter().account(&router, SessionId::NONE)?;
+    let mut floods = lock(&context.turns.floods);
+    if floods.len() > FLOODS {
+        floods.retain(|_, it| it.waits_until().is_some());
+    }
+
+    let room = router.audience(stanza).unwrap_or_default().to_owned();
+    let flood = floods
+        .entry(room)
+        .or_insert_with(|| Flood::new(Instant::now()));
+    if flood.waits_until().is_some() {
+        return None;
+    }
+
+    let turn = pace(
+        context,
+        &router,
+        (SessionId::NONE, &account, flood),
+        stanza,
+        true,
+    );
+    Some(turn.map(|(turn, _)| turn).unwrap_or_default())
+}
+
+/// Beyond so many rooms, those that are not flooded are forgotten.
+const FLOODS: usize = 1024;

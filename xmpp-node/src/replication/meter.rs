@@ -126,7 +126,10 @@ impl Meter {
 
     /// The account of a session's sender, if the session exists.
     pub(crate) fn account(&self, router: &Router, session: SessionId) -> Option<Arc<Account>> {
-        let sender = sender_of(router.session(session)?);
+        let sender = match session {
+            SessionId::NONE => Cow::Borrowed(APPLICATIONS),
+            _ => sender_of(router.session(session)?),
+        };
         let known = lock(&self.accounts).senders.get(&*sender).cloned();
         Some(known.unwrap_or_else(|| self.open(router, &sender)))
     }
@@ -202,5 +205,7 @@ fn class_of(router: &Router, sender: &str) -> Class {
     guest.map_or(Class::User, |it| Class::Guest(it.origin))
 }
 
+/// The account of all messages without a session.
+const APPLICATIONS: &str = "(applications)";
 const HALF_LIFE: Duration = Duration::from_secs(300);
 const SWEEP: Duration = Duration::from_secs(30);

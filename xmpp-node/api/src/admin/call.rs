@@ -580,6 +580,11 @@ declare::requests! {
         limit: Option<u32>,
     } -> Vec<super::TopConsumers>,
         role: Reader, writes: false, runs: CaughtUp, check: [abuse::limit(*limit)], object: [], change: [];
+    /// Sends a message to a user or a room, and returns when the cluster has accepted it.
+    #[cfg(feature = "v0_5")]
+    "send_message" SendMessage(body: Box<NewMessage>) -> SentMessage,
+        role: Admin, writes: true, runs: Locally, check: [body.fault()], object: [body.to], change: [],
+        scopes: [Send, SendAs], names: [peer("to", &mut body.to), address("from", &mut body.from)];
     /// Searches the messages of a user or a room.
     "find_messages" FindMessages(body: Box<MessageSearch>) -> MessagePage,
         role: Admin, writes: false, runs: CaughtUp, check: [abuse::search(body)], object: [body.owner], change: [],

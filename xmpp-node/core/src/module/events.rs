@@ -64,6 +64,8 @@ pub(crate) enum Event<'a> {
     Authorized(SessionId, &'a TokenClaims),
     /// Something has happened in a room.
     Room(BareJid<'a>, muc::RoomEvent<'a>),
+    /// A message of this user was accepted that no session has sent, and that is not for a room.
+    Posted(&'a Jid, &'a RoutedStanza),
     /// A moderator has removed the message with this id in a room. If archived, it was in this row.
     Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
     /// A message to this user or in this room was removed, or a recipient may no longer read it.
@@ -121,7 +123,7 @@ pub(crate) struct Message<'a> {
 }
 
 /// The place of a message in the store. Recipients get `id` as its `stanza-id`.
-#[derive(Clone, Copy)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageId {
     pub(crate) collection: Collection,
     pub(crate) id: RowId,

@@ -180,9 +180,14 @@ impl Module for Archive {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         match envelope.stanza.kind {
             _ if !settings(cx).is_on => None,
-            Kind::Message if envelope.origin.is_client() => {
-                entry::charge(cx, envelope).or_else(|| entry::keep_sent(cx, envelope))
-            }
+            Kind::Message if envelope.origin.is_client() => match envelope.author {
+                Some(author) => entry::check_sent(cx, &author.jid, envelope.stanza),
+                None => {
+                    let client = cx.jid_of(envelope.sender)?;
+                    entry::charge(cx, envelope)
+                        .or_else(|| entry::keep_sent(cx, &client, envelope.stanza))
+                }
+            },
             Kind::Iq if envelope.to_service && envelope.stanza.answerable => {
                 serve_room(cx, envelope)
             }
@@ -216,6 +221,10 @@ impl Module for Archive {
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
+            Event::Posted(author, message) if settings(cx).is_on => {
+                // The message was accepted, so it is too late for an error.
+                let _ = entry::keep_sent(cx, author, message);
+            }
             Event::Deferred(lookup, number, outline) if results::is_for_page(lookup) => {
                 results::defer(cx, lookup, number, outline);
             }

@@ -107,16 +107,14 @@ impl Module for Blocking {
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let stanza = envelope.stanza;
-        let client = cx
-            .session(envelope.sender)
-            .filter(|_| envelope.origin.is_client() && is_used(cx))?;
+        let client = is_used(cx).then(|| envelope.client(cx))??;
         let leaves_room = || {
             envelope.to_service
                 && stanza.kind == Kind::Presence
                 && stanza.stanza_type().as_deref() == Some("unavailable")
                 && cx.level() >= Level::GUARDS
         };
-        let is_refused = has_blocked(cx, client.name.as_str(), &stanza.to()?) && !leaves_room();
+        let is_refused = has_blocked(cx, client.as_str(), &stanza.to()?) && !leaves_room();
         is_refused.then(|| {
             stanza
                 .blocked_reply()

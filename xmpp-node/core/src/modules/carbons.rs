@@ -3,6 +3,7 @@
 //! | A message | Clients that get a copy |
 //! |---|---|
 //! | that a client of the user sends | all others of the user, unless the message is for the user itself |
+//! | that an application or a gateway sends for the user | all of the user, with the same exception |
 //! | that a client of the user receives | all others of the user, except the sender |
 //!
 //! Only clients that asked for copies get them, whether or not they are available. A message that
@@ -19,7 +20,7 @@
 //! messages for the user would be refused.
 
 use crate::jid::Jid;
-use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId, first};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -50,6 +51,12 @@ impl Module for Carbons {
             copy_sent(cx, envelope.sender, &[envelope.sender], envelope.stanza);
         }
         None
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Posted(author, message) = event {
+            copy_written(cx, author, &[], message);
+        }
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
@@ -94,12 +101,16 @@ pub(super) fn copy_sent(
     else {
         return;
     };
+    copy_written(cx, &client, except, message);
+}
+
+fn copy_written(cx: &mut Effects<'_>, client: &Jid, except: &[SessionId], message: &RoutedStanza) {
     // A message to the user itself is copied when one of its clients receives it.
     if message
         .to()
         .is_none_or(|to| to.split('/').next() != Some(client.bare_str()))
     {
-        copy(cx, "sent", &client, except, message);
+        copy(cx, "sent", client, except, message);
     }
 }
 

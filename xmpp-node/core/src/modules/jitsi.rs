@@ -92,6 +92,12 @@ impl Module for Jitsi {
                 .confine(cx, envelope)
                 .or_else(|| proxy::guard(cx, site, stanza));
         };
+        // Only the rooms decide on an author who has not joined.
+        if envelope.author.is_some() {
+            let is_for_room = cx.room_service_at(envelope.domain).is_some();
+            return (!is_for_room).then_some(Outcome::Error(REFUSED));
+        }
+
         let site = site.clone();
         let (from, to) = stanza.parties()?;
         if !cx

@@ -26,6 +26,7 @@
 //! | `departures` | how occupants leave, also when their queue is full |
 //! | `deferred_leaves` | departures of which a room is told later, because there are many |
 //! | `messages` | what is said in a room, or passes through it to one occupant |
+//! | `posting` | messages of authors who have not joined |
 //! | `invitations` | invitations, and requests for the right to speak |
 //! | `admin` | roles and affiliations are read and changed |
 //! | `rights` | a change of rights applies to those who are inside |
@@ -84,6 +85,7 @@ mod legacy;
 mod messages;
 mod occupants;
 mod owner;
+mod posting;
 mod presence;
 mod privacy;
 mod privileges;
@@ -179,7 +181,10 @@ impl Module for Muc {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         cx.state(THIS)
             .serves(envelope.domain)
-            .then(|| route(cx, envelope.sender, envelope.stanza, Admission::default()))
+            .then(|| match envelope.author {
+                Some(author) => posting::post(cx, author, envelope.stanza),
+                None => route(cx, envelope.sender, envelope.stanza, Admission::default()),
+            })
     }
 
     fn reject(

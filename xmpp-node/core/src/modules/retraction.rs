@@ -251,7 +251,7 @@ fn retract_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>, target: String) -
     let message = envelope.stanza;
     let (from, to) = message.parties()?;
     // A message to the user's own JID is archived when it is received. A room sends an invitation in its own name.
-    let is_own = envelope.origin.is_client() && cx.jid_of(envelope.sender)? == from;
+    let is_own = envelope.client(cx) == Some(&from);
     if is_own && is_personal(message) && to.bare_str() != from.bare_str() {
         let retraction = Retraction::new(message, target, Author::User(from.bare()));
         remove_personal(cx, from.entity()?, to.bare_str(), &retraction);

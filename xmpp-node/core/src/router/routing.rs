@@ -41,6 +41,7 @@ impl Router {
         let Packed { to, reject, stanza } = packed;
         let envelope = Envelope {
             sender,
+            author: None,
             origin: self.kind_of(sender),
             domain: to,
             to_service: self.is_service(to),
@@ -50,11 +51,16 @@ impl Router {
         let outcome = match reject {
             Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
                 .unwrap_or(Outcome::Error(condition)),
-            None => first!(self, M => M::outbound(&mut self.effects(context), &envelope))
-                .unwrap_or_else(|| self.route_by_domain(&envelope, context)),
+            None => self.decide(&envelope, context),
         };
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;
+    }
+
+    /// Passes a valid stanza to the modules, and routes it unless one of them decides.
+    pub(super) fn decide(&mut self, envelope: &Envelope<'_>, context: &mut Context) -> Outcome {
+        first!(self, M => M::outbound(&mut self.effects(context), envelope))
+            .unwrap_or_else(|| self.route_by_domain(envelope, context))
     }
 
     /// A session that has just ended counts as a bridge's, which has neither state nor shares.

@@ -26,7 +26,7 @@ pub(crate) use self::tally::{Leases, Tally};
 use super::{Budget, Effects, Level, Router, SessionId, SessionKind, User};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Listed, Stored};
+use crate::module::{Listed, MessageId, Stored};
 use crate::modules::federation;
 use crate::modules::shares::{Shares, Usage};
 
@@ -125,6 +125,15 @@ pub(super) struct Cause {
     party: OnceCell<Party>,
     pub(super) shortage: Cell<Option<Shortage>>,
     has_row: bool,
+    /// The first archive that has got it.
+    pub(super) archived: Option<MessageId>,
+}
+
+impl Cause {
+    pub(super) fn paid_by(self, party: Party) -> Self {
+        let party = party.into();
+        Self { party, ..self }
+    }
 }
 
 impl Router {

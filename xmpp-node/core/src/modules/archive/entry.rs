@@ -9,7 +9,7 @@ use super::{
     room_has_archive, rules, settings,
 };
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Message, MessageId, Outcome};
 use crate::modules::muc;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
@@ -80,6 +80,7 @@ impl MessageId {
         let data = Data(String::from(message.forwarded(added)).into());
         let (id, peer) = (self.id, peer.to_owned());
         store::append(cx, Change::Put(self.collection, Row { id, peer, data }));
+        cx.note_archived(self);
     }
 
     /// Replaces the message by a tombstone. An imported one keeps the id under which it is `known`.
@@ -149,12 +150,13 @@ pub(super) fn keep_received(cx: &mut Effects<'_>, message: Message<'_>, id: Mess
     };
     // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
     let room = muc::find_room(cx, to).filter(|it| it.settings.shows_addresses);
-    let sender = room.and_then(|it| it.occupants.get(nick)).map(|occupant| {
+    let sender = room.map(|room| {
+        let role = room.occupants.get(nick).map(|it| it.role);
         let affiliation = muc::affiliation_of(cx, to, jid.bare_str());
         let item = element("item")
             .attr("jid", jid)
             .attr("affiliation", affiliation.as_str())
-            .attr("role", occupant.role.as_str());
+            .attr("role", role.unwrap_or(muc::Role::None).as_str());
         element("x").ns(ns::MUC_USER).child(item.empty())
     });
     let sender = sender.unwrap_or_default();
@@ -236,8 +238,11 @@ pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
 }
 
 /// Archives a message for its sender. One to the user itself is archived when it is received.
-pub(super) fn keep_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-    let (message, client) = (envelope.stanza, cx.jid_of(envelope.sender)?);
+pub(super) fn keep_sent(
+    cx: &mut Effects<'_>,
+    client: &Jid,
+    message: &RoutedStanza,
+) -> Option<Outcome> {
     let to = message
         .to()
         .filter(|to| to.split('/').next() != Some(client.bare_str()))?;
@@ -250,6 +255,16 @@ pub(super) fn keep_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option
         Err(condition) => return Some(rejection(cx, condition)),
     }
     None
+}
+
+/// Refuses a message that [`keep_sent`] would refuse, without archiving it yet.
+pub(super) fn check_sent(
+    cx: &mut Effects<'_>,
+    author: &Jid,
+    message: &RoutedStanza,
+) -> Option<Outcome> {
+    let condition = MessageId::of_user(cx, author.entity()?, &message.to()?, message).err()?;
+    Some(rejection(cx, condition))
 }
 
 fn is_wanted(router: &Router, user: BareJid<'_>, peer: &str, message: &RoutedStanza) -> bool {

@@ -97,6 +97,18 @@ fn handle_groupchat(
         .occupants
         .get(nick)
         .map_or(Role::None, |occupant| occupant.role);
+    let nick = nick.to_owned();
+    say(cx, request, &nick, role)
+}
+
+/// Stores and broadcasts a message of an author with this nick and role.
+pub(super) fn say(
+    cx: &mut Effects<'_>,
+    request: &RoomRequest<'_>,
+    nick: &str,
+    role: Role,
+) -> Result<Outcome, StanzaCondition> {
+    let room = request.existing_room(cx)?;
     let body = request.stanza.has_plain_child("body");
     let is_current = cx.level() >= Level::ROOM_THREADS_AND_HINTS;
     // A subject with a thread is that of the thread (XEP-0045, 8.1).
@@ -119,8 +131,7 @@ fn handle_groupchat(
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
-    let nick = nick.to_owned();
-    let (to, author) = (request.room, Some((nick.as_str(), &request.from)));
+    let (to, author) = (request.room, Some((nick, &request.from)));
     let message = |stanza| Message { to, author, stanza };
     let arriving = first!(cx, M => M::message_arriving(cx, message(request.stanza)));
     let stored = match arriving.transpose() {
@@ -130,7 +141,7 @@ fn handle_groupchat(
     let room = request.existing_room(cx)?;
     let id = stored.map_or_else(|| id_of_position(cx, to), |it| stanza_id(it.id, to));
     let said = HistoryEntry {
-        stanza: said_by(cx, request, &nick, id),
+        stanza: said_by(cx, request, nick, id),
         stamp: cx.now(),
         place: cx.position(),
     };

@@ -96,7 +96,8 @@ fn in_room(
             && user.as_str() != author.bare_str()
             && !blocking::has_blocked(router, user.as_str(), &message.from)
     };
-    let role = room.occupants.get(nick).map(|it| it.role);
+    let outside = (router.level() >= Level::SESSIONLESS_AUTHORS).then_some(muc::Role::Participant);
+    let role = room.occupants.get(nick).map(|it| it.role).or(outside);
     let (mut recipients, mut present) = (Vec::new(), BTreeSet::new());
     for occupant in room.occupants.values() {
         let hears = role.is_some_and(|it| room.connects(it, occupant.role));

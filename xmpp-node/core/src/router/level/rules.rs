@@ -311,6 +311,8 @@ impl Level {
     pub const UPLOAD_DEFAULTS: Self = V0_5;
     /// No user or room gets a name that apps cannot tell from an existing one.
     pub const CONFUSABLE_NAMES: Self = V0_5;
+    /// Applications and administrators send messages without a session.
+    pub const SESSIONLESS_AUTHORS: Self = V0_5;
     /// A client can probe the presence of a contact.
     pub const CLIENT_PROBES: Self = V0_5;
     /// A change of another user's roster gets `forbidden`.

@@ -29,6 +29,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("applications", "accounts"),
     ("disco", "erasure federation"),
     ("version", "disco"),
+    ("sending", "accounts erasure store"),
     ("shared_roster", "accounts"),
     ("roster", "blocking federation shared_roster"),
     ("presence", "blocking roster"),

@@ -1,0 +1,253 @@
+//! Messages from the HTTP API, and their idempotency keys.
+//!
+//! The entry that sends a message also records its key, so a repetition has no effect on any node.
+//! A failure records no key, and may be retried. The state has only hashes: no address and no text.
+
+mod compose;
+mod keys;
+mod table;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::compose::{Draft, hash};
+pub use self::keys::KEYS_OF_ONE;
+use self::keys::Keys;
+use self::table::Table;
+use super::store::{Data, RowId};
+use super::{accounts, erasure};
+use crate::error::StanzaCondition;
+use crate::jid::Jid;
+use crate::module::{Event, Module, Stored};
+use crate::router::{
+    Author, Bounce, ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router,
+    SessionId, checksum_numbers,
+};
+use crate::stanza::{Kind, RoutedStanza};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Sending(());
+
+const THIS: Sending = Sending(());
+
+/// The commands of this module.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Sends a message. [`verdict`] then has the result.
+    Send {
+        /// The `from` of the message.
+        author: Author,
+        /// A random number that identifies this attempt.
+        attempt: u64,
+        /// The idempotency key.
+        key: Option<Key>,
+        /// The length of the message's start tag.
+        tag_len: u32,
+        /// The message, from [`Draft::compose`].
+        message: Data,
+    },
+}
+
+/// An idempotency key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key {
+    /// The name of the application; empty for administrators. Each has its own keys.
+    pub caller: String,
+    /// The [`hash`] of the key.
+    pub hash: u64,
+    /// The [`hash`] of the request.
+    pub request: u64,
+}
+
+/// A message that was accepted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Receipt {
+    /// Its id in the archive of its recipient, or else of its author. Without either, a unique id.
+    pub id: RowId,
+    /// The attempt that has sent it.
+    pub attempt: u64,
+}
+
+/// What has become of an attempt.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Verdict {
+    /// This attempt, or an earlier one with its key, has sent the message.
+    Sent(Receipt),
+    /// The key belongs to another request.
+    KeyReused,
+    /// No key is old enough to make space for this one.
+    TooManyKeys,
+    /// The author is not a registered user or a local domain.
+    UnknownAuthor,
+    /// The author's account is disabled, or about to be erased.
+    DisabledAuthor,
+    /// The recipient is at a local domain, but does not exist.
+    UnknownRecipient,
+    /// The message was answered by an error.
+    Bounced(Bounce),
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct State {
+    keys: Keys,
+    /// The verdicts that `keys` lacks, by attempt, until their nodes have had time to read them.
+    recent: Table<Verdict>,
+}
+
+/// The result of an attempt that was just applied, or of an earlier one with the same key.
+#[must_use]
+pub fn verdict(router: &Router, attempt: u64, key: Option<&Key>) -> Option<Verdict> {
+    let State { keys, recent } = router.state(THIS);
+    let earlier = key.and_then(|it| keys.verdict(it));
+    earlier.or_else(|| recent.get(attempt).cloned())
+}
+
+/// The `id` attribute and the `origin-id` (XEP-0359) of the message of an attempt.
+#[must_use]
+pub fn origin_id(attempt: u64) -> String {
+    format!("{attempt:016x}")
+}
+
+impl Module for Sending {
+    const SINCE: Level = Level::SESSIONLESS_AUTHORS;
+
+    type State = State;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        let Command::Send {
+            author,
+            attempt,
+            key,
+            tag_len,
+            message,
+        } = command;
+        if verdict(cx, attempt, key.as_ref()).is_some() {
+            return Ok(());
+        }
+
+        let message = RoutedStanza {
+            kind: Kind::Message,
+            answerable: true,
+            tag_len,
+            bytes: message.0,
+        };
+        let now = cx.now();
+        let has_space = |key: &Key| cx.change_state(THIS, |it| it.keys.make_space(key, now));
+        let verdict = match key.as_ref().is_none_or(has_space) {
+            true => send(cx, &author, attempt, &message),
+            false => Verdict::TooManyKeys,
+        };
+
+        cx.change_state(THIS, |it| match (key, verdict) {
+            (Some(key), Verdict::Sent(receipt)) => it.keys.insert(key, now, receipt),
+            (_, verdict) => {
+                if it.recent.len() >= RECENT {
+                    it.recent.pop(u64::MAX);
+                }
+                it.recent.push(attempt, now, verdict);
+            }
+        });
+        Ok(())
+    }
+
+    fn session_of(_: &Command) -> Option<SessionId> {
+        Some(SessionId::NONE)
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Tick = event {
+            let now = cx.now();
+            cx.change_state(THIS, |it| {
+                it.keys.expire(now);
+                while it.recent.pop(now.saturating_sub(MINUTE)) {}
+            });
+        }
+    }
+
+    /// Rounded up, so that steady traffic causes one tick a minute.
+    fn deadline(state: &State) -> Option<u64> {
+        let recent = state.recent.oldest().map(|it| it + MINUTE);
+        let first = recent.into_iter().chain(state.keys.deadline()).min()?;
+        Some(first.next_multiple_of(MINUTE))
+    }
+}
+
+/// Why nobody may act for the user or domain with this JID.
+pub(super) fn refusal(router: &Router, jid: &Jid) -> Option<Verdict> {
+    let exists = match jid.entity() {
+        Some(_) => accounts::registered(router, jid).is_ok(),
+        None => router.is_local(jid.domain()),
+    };
+    if !exists || !jid.is_bare() {
+        return Some(Verdict::UnknownAuthor);
+    }
+
+    let is_disabled = accounts::account(router, jid.as_str())
+        .is_some_and(|it| it.disabled.is_some())
+        || jid
+            .entity()
+            .is_some_and(|it| erasure::is_hidden(router, it))
+        || erasure::is_suspended(router, jid.domain());
+    is_disabled.then_some(Verdict::DisabledAuthor)
+}
+
+fn send(cx: &mut Effects<'_>, author: &Author, attempt: u64, message: &RoutedStanza) -> Verdict {
+    if let Some(refusal) = refusal(cx, &author.jid) {
+        return refusal;
+    }
+    let Some((_, to)) = message.parties().filter(|(from, _)| *from == author.jid) else {
+        return Verdict::Bounced(Bounce::new(StanzaCondition::BadRequest, None));
+    };
+    if cx.is_local(to.domain()) && to.entity().and_then(|it| cx.account(it)).is_none() {
+        return Verdict::UnknownRecipient;
+    }
+
+    let unarchived = RowId {
+        time: cx.now(),
+        tag: attempt,
+    };
+    match cx.post(author, to.domain(), message) {
+        Ok(archived) => {
+            let id = archived.map_or(unarchived, |it| it.id);
+            Verdict::Sent(Receipt { id, attempt })
+        }
+        Err(bounce) => Verdict::Bounced(bounce),
+    }
+}
+
+impl Stored for State {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        self.keys.checksum().wrapping_add(self.recent.checksum())
+    }
+}
+
+impl Receipt {
+    fn checksum(&self) -> u64 {
+        checksum_numbers([self.id.time, self.id.tag, self.attempt])
+    }
+}
+
+impl ChecksumInput for Verdict {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        hasher.number(match self {
+            Self::Sent(receipt) => receipt.checksum(),
+            Self::KeyReused => 0,
+            Self::TooManyKeys => 1,
+            Self::UnknownAuthor => 2,
+            Self::DisabledAuthor => 3,
+            Self::UnknownRecipient => 4,
+            Self::Bounced(bounce) => 4 + u64::from(bounce.condition().code()),
+        });
+    }
+}
+
+/// In milliseconds.
+const MINUTE: u64 = 60_000;
+/// Far more attempts than a node applies before it reads the verdict of one.
+const RECENT: usize = 16_384;

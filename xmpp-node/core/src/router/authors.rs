@@ -1,0 +1,130 @@
+//! Messages whose author has no session: those of applications, administrators and gateways.
+//!
+//! Such a message passes the same hooks as a client's, and its author is charged. An error is
+//! returned to the caller, who may retry. So the author's archive and clients get the message only
+//! after it was accepted, with [`Event::Posted`].
+
+use serde::{Deserialize, Serialize};
+
+use super::{Effects, Party, SessionId, SessionKind};
+use crate::error::StanzaCondition;
+use crate::jid::Jid;
+use crate::module::{Envelope, Event, MessageId, Outcome};
+use crate::ns;
+use crate::stanza::RoutedStanza;
+
+/// The author of a message that no session has sent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Author {
+    /// The bare JID of a user, or a local domain.
+    pub jid: Jid,
+    /// The normalised nick in a room. By default, the room chooses one.
+    pub nick: Option<String>,
+    /// Whether it may speak in a room regardless of its affiliation.
+    pub in_any_room: bool,
+}
+
+/// The error that a client would have got for the same message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bounce {
+    code: u8,
+    /// The explanation, if there is one.
+    pub text: Option<String>,
+}
+
+impl Bounce {
+    pub(crate) fn new(condition: StanzaCondition, text: Option<String>) -> Self {
+        let code = condition.code();
+        Self { code, text }
+    }
+
+    /// The condition of the error.
+    #[must_use]
+    pub fn condition(&self) -> StanzaCondition {
+        StanzaCondition::from_code(self.code).unwrap_or(StanzaCondition::UndefinedCondition)
+    }
+
+    fn read(reply: &RoutedStanza) -> Self {
+        let details = || reply.children().flat_map(|error| error.children());
+        let mut conditions = StanzaCondition::ALL.iter().copied();
+        let condition = conditions.find(|it| details().any(|child| child.name == it.as_str()));
+
+        let text = match details().any(|it| it.is("blocked", ns::BLOCKING_ERRORS)) {
+            true => Some("The sender has blocked this address".to_owned()),
+            false => details().find(|it| it.name == "text").map(|it| it.text()),
+        };
+        Self::new(
+            condition.unwrap_or(StanzaCondition::UndefinedCondition),
+            text,
+        )
+    }
+}
+
+impl SessionId {
+    /// The sender of a message from an [`Author`]. No session has this id.
+    pub const NONE: Self = Self(u128::from_be_bytes(*b"without session."));
+}
+
+impl Effects<'_> {
+    /// Accepts and routes a message to this domain. Returns its place in the archive of its
+    /// recipient or, failing that, of its author.
+    pub(crate) fn post(
+        &mut self,
+        author: &Author,
+        domain: &str,
+        stanza: &RoutedStanza,
+    ) -> Result<Option<MessageId>, Bounce> {
+        let (origin, payer) = match author.jid.entity() {
+            Some(_) => (SessionKind::Client, self.party_of(&author.jid)),
+            None => (SessionKind::Bridge, Party::Server),
+        };
+        let envelope = Envelope {
+            sender: SessionId::NONE,
+            author: Some(author),
+            origin,
+            domain,
+            to_service: self.is_service(domain),
+            stanza,
+        };
+        let cause = self.cause(SessionId::NONE, origin).paid_by(payer);
+        let outer = std::mem::replace(&mut self.context.cause, cause);
+
+        self.router.ledger.accepted += 1;
+        let outcome = self.router.decide(&envelope, self.context);
+        let bounce = self.bounce_of(&outcome);
+        self.context.offset += 1;
+
+        if bounce.is_some() {
+            self.router.ledger.bounced += 1;
+        } else {
+            self.router
+                .record(SessionId::NONE, stanza, outcome, self.context);
+            if origin.is_client() && !envelope.to_service {
+                self.emit(Event::Posted(&author.jid, stanza));
+                self.context.offset += 1;
+            }
+        }
+
+        let cause = std::mem::replace(&mut self.context.cause, outer);
+        bounce.map_or(Ok(cause.archived), Err)
+    }
+
+    /// Notes that an archive has got the current message.
+    pub(crate) fn note_archived(&mut self, id: MessageId) {
+        self.context.cause.archived.get_or_insert(id);
+    }
+
+    fn bounce_of(&self, outcome: &Outcome) -> Option<Bounce> {
+        let (condition, text) = match *outcome {
+            Outcome::Error(condition) => (condition, None),
+            Outcome::Explained(condition, text) => (condition, Some(text)),
+            Outcome::Bounce(ref reply) => return Some(Bounce::read(reply)),
+            Outcome::Queued
+            | Outcome::Handled
+            | Outcome::Discarded
+            | Outcome::Result(_)
+            | Outcome::Reply(_) => return None,
+        };
+        Some(Bounce::new(condition, self.error_text(condition, text)))
+    }
+}

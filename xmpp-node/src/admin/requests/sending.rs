@@ -1,0 +1,197 @@
+//! Sends a message for an application or an administrator.
+//!
+//! `apply` decides whether the users and the room exist, so a send takes one round trip to a
+//! majority and no read index. No error names anything that the request has not named.
+
+mod errors;
+
+use tokio::time::timeout;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::applications::{Application, Scope};
+use xmpp_core::modules::sending::{self, Command, Draft, Key, Verdict};
+use xmpp_core::modules::store::Data;
+use xmpp_core::router::{Author, Level};
+use xmpp_core::stanza::Stanza;
+use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
+
+use self::errors::invalid;
+use crate::connection::{Welcome, pace_author};
+use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
+use crate::security::sealing;
+
+impl Node {
+    /// Sends a message. Without an application, the caller is an administrator. The domains in an
+    /// application's message must have been checked.
+    pub(crate) async fn send_message(
+        &self,
+        message: &NewMessage,
+        application: Option<&Application>,
+    ) -> Result<SentMessage, AdminError> {
+        if let Some(fault) = message.fault() {
+            return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+        }
+
+        let to = self.party("to", &message.to)?;
+        self.catch_up_with(to.domain()).await;
+        let author = self.author(message, &to, application)?;
+        let key = key_of(message, &to, application);
+        let attempt = sealing::random()
+            .map(u64::from_le_bytes)
+            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+
+        let verdict = || -> Option<Verdict> {
+            sending::verdict(&self.streams.applied.router(), attempt, key.as_ref())
+        };
+        if verdict().is_none() {
+            let stanza = self.compose(message, &author.jid, &to, attempt)?;
+            self.propose_message(&stanza, author.clone(), attempt, key.clone())
+                .await?;
+        }
+
+        let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
+        let receipt = errors::receipt(verdict, &author.jid, &to)?;
+        Ok(SentMessage {
+            id: receipt.id.to_string(),
+            origin_id: sending::origin_id(receipt.attempt),
+        })
+    }
+
+    /// The normalised JID in a field.
+    fn party(&self, field: &str, typed: &str) -> Result<Jid, AdminError> {
+        let parsed = match typed.contains('@') {
+            true => Jid::parse(typed),
+            false => Jid::parse(&format!("{typed}@{}", self.settings.domain)),
+        };
+        parsed.map_err(|error| invalid(field, error))
+    }
+
+    /// An unknown domain may have just been added through another node.
+    async fn catch_up_with(&self, domain: &str) {
+        let contact = &self.streams.contact;
+        let is_known = {
+            let router = self.streams.applied.router();
+            router.is_local(domain) || router.is_service(domain) || router.bridge(domain).is_some()
+        };
+        if !is_known && contact.is_open() {
+            let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+        }
+    }
+
+    fn author(
+        &self,
+        message: &NewMessage,
+        to: &Jid,
+        application: Option<&Application>,
+    ) -> Result<Author, AdminError> {
+        let from = message.from.as_deref().map(|it| self.party("from", it));
+        let jid = match (from.transpose()?, application) {
+            (from, Some(application)) => sender_of(application, from)?,
+            (Some(from), None) => from,
+            (None, None) => {
+                let is_local = self.streams.applied.router().is_local(to.domain());
+                let domain = if is_local {
+                    to.domain()
+                } else {
+                    &self.settings.domain
+                };
+                Jid::parse(domain).map_err(|error| invalid("from", error))?
+            }
+        };
+
+        let nick = message.nick.as_deref().map(Jid::resourcepart).transpose();
+        Ok(Author {
+            jid,
+            nick: nick
+                .map_err(|error| invalid("nick", error))?
+                .map(String::from),
+            in_any_room: application
+                .is_none_or(|it| it.has(Scope::Rooms) || it.post_to.as_ref() == Some(to)),
+        })
+    }
+
+    fn compose(
+        &self,
+        message: &NewMessage,
+        from: &Jid,
+        to: &Jid,
+        attempt: u64,
+    ) -> Result<Stanza, AdminError> {
+        let applied = &self.streams.applied;
+        let is_for_room = applied.router().room_service_at(to.domain()).is_some();
+        let draft = Draft {
+            from,
+            to,
+            is_for_room,
+            text: message.text.expose(),
+            xml: message.xml.as_ref().map_or("", Secret::expose),
+        };
+
+        let field = if draft.xml.is_empty() { "text" } else { "xml" };
+        let composed = draft.compose(attempt, self.streams.limits.framer);
+        let mut stanza = composed.map_err(|error| invalid(field, error))?;
+
+        // Clients trust a carbon or a delay from a bare JID, from which no client can send.
+        if !draft.xml.is_empty() {
+            let router = applied.router();
+            stanza.remove_forgeries(|domain| router.is_local(domain));
+        }
+        Ok(stanza)
+    }
+
+    async fn propose_message(
+        &self,
+        stanza: &Stanza,
+        author: Author,
+        attempt: u64,
+        key: Option<Key>,
+    ) -> Result<(), AdminError> {
+        // Without a quorum, the commands of callers who retry would pile up.
+        if *self.streams.welcome.borrow() == Welcome::Shut {
+            return Err(errors::no_quorum());
+        }
+        let mut turn = pace_author(&self.streams, stanza).ok_or_else(errors::slow_room)?;
+        turn.come().await;
+
+        let routed = stanza.to_routed();
+        let command = Command::Send {
+            author,
+            attempt,
+            key,
+            tag_len: routed.tag_len,
+            message: Data(routed.bytes),
+        };
+        let needed = Level::SESSIONLESS_AUTHORS;
+        match self.configure_at_level(&command.into(), needed).await {
+            Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
+            other => other.map_err(|error| self.level_failure(error, needed)),
+        }
+    }
+}
+
+fn sender_of(application: &Application, from: Option<Jid>) -> Result<Jid, AdminError> {
+    let (name, own) = (&application.name, application.user.as_ref());
+    match from {
+        None => own.cloned().ok_or_else(|| errors::no_user(name)),
+        Some(from) if application.has(Scope::SendAs) || own == Some(&from) => Ok(from),
+        Some(_) => Err(errors::not_own_user(name)),
+    }
+}
+
+fn key_of(message: &NewMessage, to: &Jid, application: Option<&Application>) -> Option<Key> {
+    let key = message.key.as_deref()?;
+    let fields = [
+        key,
+        to.as_str(),
+        message.text.expose(),
+        message.from.as_deref().unwrap_or_default(),
+        message.nick.as_deref().unwrap_or_default(),
+        message.xml.as_ref().map_or("", Secret::expose),
+    ];
+
+    Some(Key {
+        caller: application.map(|it| it.name.clone()).unwrap_or_default(),
+        hash: sending::hash(&[key]),
+        request: sending::hash(&fields),
+    })
+}
