@@ -45,7 +45,7 @@ def chosen_seeds() -> list[int | None]:
     return USUAL_SEEDS
 
 
-@pytest.mark.ceiling(200)
+@pytest.mark.ceiling(300)
 @pytest.mark.parametrize("seed", chosen_seeds())
 def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed: int | None) -> None:
     steps = os.environ["XMPP_ACCESS_STEPS"].split("; ") if seed is None else generate(seed, LENGTH)

@@ -17,6 +17,7 @@
 //! | `GET /v1/status` | the status, for `curl` |
 //! | `GET /livez`, `/readyz`, `/metrics` | health and metrics, only on the metrics port ([`health`]) |
 
+pub(crate) mod api;
 mod audit;
 pub(crate) mod backup;
 pub mod health;

@@ -1,5 +1,6 @@
 //! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH and file uploads.
 
+pub(crate) mod api;
 pub(crate) mod bosh;
 mod http;
 pub mod listener;
@@ -31,4 +32,6 @@ pub struct Shared {
     pub(crate) bosh: Arc<bosh::Bosh>,
     /// Uploaded files.
     pub(crate) files: Arc<upload::Files>,
+    /// The API for applications.
+    pub(crate) api: Arc<dyn api::Handler>,
 }

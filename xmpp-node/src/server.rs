@@ -152,6 +152,7 @@ impl Node {
         let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
         let shared = listener::Shared {
             files: Arc::clone(&files),
+            api: Arc::new(admin::api::Api::new(Arc::clone(self))),
             context: Arc::clone(&self.streams),
             admission: Arc::clone(&self.admission),
             shown: self.settings.tls.shown(),

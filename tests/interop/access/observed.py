@@ -1,8 +1,10 @@
 """The facts that real clients find. No attempt changes a right, and each wait ends with an answer of the server."""
 
+import json
 import secrets
 from collections.abc import Iterator
 from contextlib import closing
+from http.client import HTTPConnection
 
 from raw_client.protocol import Silence, Unexpected
 
@@ -107,6 +109,31 @@ def _of_tokens_and_links(world: World) -> Iterator[str]:
         with closing(world.dial()) as app:
             if app.present(token):
                 yield f"link {key} works"
+
+
+def _of_applications(world: World) -> Iterator[str]:
+    for token, back_end in world.back_ends.items():
+        with closing(world.web.connect(back_end.url)[0]) as connection:
+            yield from _of_token(connection, token, back_end.token)
+
+
+def _of_token(connection: HTTPConnection, token: str, secret: str) -> Iterator[str]:
+    def status(request: str, fields: dict[str, str]) -> int:
+        connection.request("POST", f"/api/v1/{request}", json.dumps(fields).encode(), {"Authorization": f"Bearer {secret}"})
+        answer = connection.getresponse()
+        answer.read()
+        return answer.status
+
+    if status("find_messages", {"owner": HOST}) != 403:
+        return
+    yield f"{token} is valid"
+
+    for name in NAMES:
+        if status("find_messages", {"owner": name}) == 200:
+            yield f"{token} reads the history of {name}"
+        for to, deed in (f"sink@{APP_SERVER}", "sends"), *((address(it), f"speaks in {it}") for it in ROOMS):
+            if status("send_message", {"from": name, "to": to, "text": "from the API"}) == 200:
+                yield f"{token} {deed} as {name}"
 
 
 def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:

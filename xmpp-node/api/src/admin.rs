@@ -30,6 +30,8 @@ pub mod merge;
 #[cfg(feature = "v0_5")]
 mod names;
 mod rooms;
+#[cfg(feature = "v0_5")]
+mod roster;
 mod search;
 mod secret;
 #[cfg(feature = "v0_5")]
@@ -78,6 +80,8 @@ pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
 };
+#[cfg(feature = "v0_5")]
+pub use self::roster::{Roster, RosterChange, RosterItem};
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
 #[cfg(feature = "v0_5")]
@@ -123,6 +127,9 @@ declare::responses! {
     UserPage(UserPage),
     /// One user.
     User(Box<UserDetails>),
+    /// The contacts of a user.
+    #[cfg(feature = "v0_5")]
+    Roster(Roster),
     /// A page of chat rooms.
     RoomPage(RoomPage),
     /// The storage in use.

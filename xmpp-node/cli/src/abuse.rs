@@ -117,11 +117,11 @@ impl AbuseCommand {
                     client,
                     MessageSearch {
                         owner,
-                        id: None,
                         with,
                         text,
                         until,
                         limit,
+                        ..MessageSearch::default()
                     },
                 )
                 .await?;

@@ -56,7 +56,10 @@ pub(super) fn for_code(code: ErrorCode) -> String {
         ErrorCode::Invalid | ErrorCode::UnknownRequest => {
             "correct the input and try again; add --help to see the command's usage"
         }
-        ErrorCode::Internal => "correct the problem and try again",
+        ErrorCode::TooManyRequests => "wait a moment and try again",
+        ErrorCode::Internal | ErrorCode::Unauthorized | ErrorCode::TooLarge => {
+            "correct the problem and try again"
+        }
     };
     fix.to_owned()
 }

@@ -18,7 +18,7 @@ modules! {
     carbons::Carbons,
     invitations::Invitations(Command),
     remote_presence::RemotePresence,
-    roster::Rosters,
+    roster::Rosters(Command),
     pep::Pep(Command),
     caps::Capabilities,
     jitsi::Jitsi(Command),

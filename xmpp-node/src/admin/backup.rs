@@ -169,7 +169,7 @@ fn permitted(name: &str, caller: &Caller) -> Result<(), AdminError> {
         Caller::Peer(peer) => peer.role.may_back_up(),
         Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket(_) => true,
-        Caller::Anyone => false,
+        Caller::Application(_) | Caller::Anyone => false,
     };
     if may {
         return Ok(());

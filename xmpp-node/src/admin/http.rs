@@ -49,6 +49,8 @@ pub enum Caller {
     Peer(PeerIdentity),
     /// Somebody who has logged in to the web pages with this name.
     Web(String, Role),
+    /// The application with this name.
+    Application(String),
     /// Anyone, on the metrics port.
     Anyone,
 }
@@ -58,7 +60,7 @@ impl Caller {
     pub(super) fn uid(&self) -> Option<u32> {
         match self {
             Self::Socket(process) => process.map(|it| it.uid()),
-            Self::Peer(_) | Self::Web(..) | Self::Anyone => None,
+            Self::Peer(_) | Self::Web(..) | Self::Application(_) | Self::Anyone => None,
         }
     }
 }
@@ -69,6 +71,7 @@ impl fmt::Display for Caller {
             Self::Socket(_) => f.write_str("socket"),
             Self::Peer(identity) => f.write_str(&identity.uri()),
             Self::Web(name, _) => write!(f, "web:{name}"),
+            Self::Application(name) => write!(f, "application:{name}"),
             Self::Anyone => f.write_str("anyone"),
         }
     }

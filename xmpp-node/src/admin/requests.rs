@@ -6,6 +6,7 @@
 //! Length: one `match` leads each request to what fulfils it.
 
 mod acme;
+pub(super) mod applications;
 mod bridges;
 mod chat;
 mod cluster;
@@ -39,6 +40,7 @@ use futures::future::BoxFuture;
 use std::collections::BTreeSet;
 use std::io::BufRead;
 use tokio::time::timeout;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
@@ -92,6 +94,16 @@ impl Node {
             // Without a leader, the node answers with what it has.
             let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
+        self.dispatch(request, None).await
+    }
+
+    /// Runs a valid request of an application that is confined already, or of an administrator.
+    pub(super) async fn dispatch(
+        &self,
+        request: Request,
+        caller: Option<&Application>,
+    ) -> Result<Response, AdminError> {
+        let contact = &self.streams.contact;
         dispatch! { request:
             Status {} => {
                 let _ = timeout(contact.silence(), self.consensus.ask_unhealthy()).await;
@@ -105,23 +117,30 @@ impl Node {
             PutBridge { name, secret } => self.put_bridge(&name, secret).await?,
             RotateBridge { name, secret } => self.rotate_bridge(&name, secret).await?,
             ListUsers {} => self.list_users().await,
-            FindUsers(search) => self.find_users(&search).await,
-            ShowUser { name } => self.show_user(&name).await?,
+            FindUsers(search) => self.find_users(&search, caller).await,
+            ShowUser { name } => self.show_user_to(&name, caller).await?,
             SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups).await?,
             DisableUser { name } => self.disable_user(&name).await?,
             EnableUser { name } => self.enable_user(&name).await?,
             LinkUser { name } => self.link_user(&name).await?,
             EndSession { name, resource } => self.end_session(&name, &resource).await?,
             PutUser { name, password, replace } => self.put_user(&name, password, replace).await?,
-            RemoveUser { name } => self.remove_user(&name).await?,
+            RemoveUser { name } => match caller {
+                Some(_) => self.remove_user_later(name).await?,
+                None => self.remove_user(&name).await?,
+            },
+            ProvisionUser { name, user_id } => self.provision_user(&name, user_id).await?,
+            ShowRoster { name } => self.show_roster(&name).await?,
+            PutRosterItem(change) => self.put_roster_item(*change).await?,
+            RemoveRosterItem { name, contact } => self.remove_roster_item(&name, &contact).await?,
             ServeRooms { domain, creators, owners } => self.serve_rooms(domain, &creators, &owners).await?,
             StopRooms {} => self.stop_rooms().await?,
             ListRooms {} => self.list_rooms().await,
-            FindRooms(search) => self.find_rooms(&search).await,
+            FindRooms(search) => self.find_rooms(&search, caller).await,
             ShowStorage {} => self.storage().await?,
-            ShowRoom { name } => self.show_room(&name)?,
-            CreateRoom { name, settings, affiliations } => self.put_room(&name, true, &settings, &affiliations).await?,
-            SetRoom { name, settings, affiliations } => self.put_room(&name, false, &settings, &affiliations).await?,
+            ShowRoom { name } => self.show_room(&name, caller)?,
+            CreateRoom { name, settings, affiliations, bookmark } => self.put_room(&name, true, &settings, &affiliations, bookmark).await?,
+            SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
             PutDomain { domain, keep } => self.put_domain(self.changed_domain(*domain, &keep)?).await?,
             RemoveDomain { name, users } => {
@@ -189,6 +208,11 @@ impl Node {
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
             SetAcme(wanted) => self.set_acme(*wanted).await?,
             ShowAcme {} => self.acme_state(),
+            PutApplication { application, tokens } => self.put_application(&application, tokens).await?,
+            RotateApplication { name } => self.rotate_application(&name).await?,
+            RetireApplicationToken { name } => self.retire_application_token(&name).await?,
+            RemoveApplication { name } => self.remove_application(&name).await?,
+            ListApplications {} => self.list_applications(),
             PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
             RemoveWebAccount { name } => self.remove_web_account(name).await?,
             ListWebAccounts {} => self.list_web_accounts(),

@@ -74,11 +74,30 @@ async fn unknown() -> HttpResponse {
     )))
 }
 
-/// Fulfils a request if its caller may make it, and logs each change and each refusal.
+/// Fulfils a request if the role of its caller allows it.
 pub(crate) async fn fulfil(
     control: Arc<dyn Control>,
     caller: &Caller,
     request: Request,
+) -> Result<Response, AdminError> {
+    let fix = "use a certificate with the role admin or operator";
+    let permission = match request.only_reads() || may_change(caller, &request) {
+        true => Ok(()),
+        false => Err(forbidden(caller, request.name(), fix)),
+    };
+
+    let run = |request| async move {
+        permission?;
+        control.call(request).await
+    };
+    audited(caller, request, run).await
+}
+
+/// Runs a request, and logs each change and each refusal.
+pub(super) async fn audited<F: Future<Output = Result<Response, AdminError>> + Send + 'static>(
+    caller: &Caller,
+    request: Request,
+    run: impl FnOnce(Request) -> F + Send + 'static,
 ) -> Result<Response, AdminError> {
     let (name, uid, shown) = (request.name(), caller.uid(), caller.to_string());
     let caller = caller.clone();
@@ -90,14 +109,7 @@ pub(crate) async fn fulfil(
             true => Vec::new(),
             false => audit::values(&request),
         };
-        let outcome = match only_reads || may_change(&caller, &request) {
-            true => control.call(request).await,
-            false => Err(forbidden(
-                &caller,
-                name,
-                "use a certificate with the role admin or operator",
-            )),
-        };
+        let outcome = run(request).await;
         // Other failures, such as a timeout, can leave a part of the change in force.
         let is_rejected =
             |it: &AdminError| matches!(it.code, ErrorCode::Invalid | ErrorCode::Forbidden);
@@ -137,7 +149,7 @@ fn may_change(caller: &Caller, request: &Request) -> bool {
         Caller::Peer(peer) => peer.role.may_change(),
         Caller::Web(_, role) => *role == Role::Admin,
         Caller::Socket(_) => true,
-        Caller::Anyone => false,
+        Caller::Application(_) | Caller::Anyone => false,
     }
 }
 

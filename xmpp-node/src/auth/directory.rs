@@ -13,6 +13,7 @@ mod identity;
 mod ldap;
 mod linking;
 mod oidc;
+mod provisioning;
 mod sync;
 mod users;
 

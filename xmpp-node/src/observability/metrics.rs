@@ -7,6 +7,7 @@
 //! Length: one field for each metric.
 
 mod acme;
+mod api;
 mod backups;
 mod capacity;
 mod domains;
@@ -115,6 +116,7 @@ pub struct Metrics {
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
     domains: DomainMetrics,
+    pub(crate) api: api::ApiMetrics,
     pub(crate) upload: upload::UploadMetrics,
     pub(crate) store: store::StoreMetrics,
     sessions: SessionMetrics,
@@ -213,6 +215,7 @@ impl Metrics {
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
             domains: DomainMetrics::default(),
+            api: api::ApiMetrics::default(),
             upload: upload::UploadMetrics::default(),
             store: store::StoreMetrics::default(),
             sessions: SessionMetrics::default(),

@@ -6,6 +6,7 @@
 //! | `/http-bind` | BOSH under the same rules, see [`crate::ports::bosh`] |
 //! | both, for a plain `GET` | 200 |
 //! | `/upload/...` | files, see [`crate::ports::upload`] |
+//! | `/api/...` | the requests of applications, see [`crate::ports::api`] |
 //! | `/invite/...` | the landing page of an invitation |
 //! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
 //! | `/health` | 200, or 503 while the node serves no streams |

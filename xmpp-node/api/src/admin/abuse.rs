@@ -27,6 +27,18 @@ pub struct MessageSearch {
     /// The maximum number of messages, 1 to 100; by default 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
+    /// Selects only messages before the one with this ID.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
+    /// Selects only messages after the one with this ID, and returns the oldest instead of the newest.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// Whether to return whole texts instead of their first 500 characters.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub full: bool,
 }
 
 /// The newest messages that match a search.
@@ -34,7 +46,7 @@ pub struct MessageSearch {
 pub struct MessagePage {
     /// The messages, oldest first.
     pub messages: Vec<MessageSummary>,
-    /// Whether older matching messages may exist.
+    /// Whether older matching messages may exist; with `after`, newer ones.
     pub more: bool,
 }
 
@@ -50,7 +62,7 @@ pub struct MessageSummary {
     /// The message's recipient, unless it was sent to a whole room.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
-    /// The first 500 characters of the body, or of the subject if there is no body.
+    /// The body, or else the subject. Without `full`, it is cut at 500 characters.
     pub text: String,
 }
 

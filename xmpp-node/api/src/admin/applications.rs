@@ -29,7 +29,7 @@ pub struct Application {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<String>,
     /// The user as whom it sends, which is created without a password if it does not exist. By
-    /// default, it keeps its user, or gets one with its own name.
+    /// default, it keeps its user. An empty string, or a new application, gets one with its own name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The room or user to which its incoming hook posts. A name without `@` is a room. An

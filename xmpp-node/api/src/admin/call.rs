@@ -19,9 +19,9 @@
 use std::collections::BTreeSet;
 
 use super::RequiredRole::{Admin, Backup, Reader};
-#[cfg(feature = "v0_5")]
-use super::check::applications;
 use super::check::{abuse, acme, chat, domains, *};
+#[cfg(feature = "v0_5")]
+use super::check::{applications, events, roster};
 use super::*;
 use crate::address::HostPort;
 use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
@@ -193,6 +193,7 @@ declare::requests! {
         object: [name], change: [replace.then_some("password")?],
         scopes: [Users], names: [address("name", name)];
     /// Removes a user, closes the user's streams, and returns errors for the queued stanzas.
+    /// For an application, it disables the user and erases the data after 7 days, unless `enable_user` restores the user.
     "remove_user" RemoveUser {
         /// Name of the user.
         name: String,
@@ -247,6 +248,42 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Adds a user of the domain's directory or login hook, without a password, so that the user can get messages,
+    /// contacts and rooms before the first login.
+    #[cfg(feature = "v0_5")]
+    "provision_user" ProvisionUser {
+        /// Name of the user.
+        name: String,
+        /// The `user_id` that the login hook reports for this person. If omitted, the first login with the name gets
+        /// the account.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        user_id: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [address("name", name)];
+    /// Shows the contacts of a user.
+    #[cfg(feature = "v0_5")]
+    "show_roster" ShowRoster {
+        /// Name of the user.
+        name: String,
+    } -> Roster,
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Users], names: [user("name", name)];
+    /// Adds a contact to the roster of a user, or changes it.
+    #[cfg(feature = "v0_5")]
+    "put_roster_item" PutRosterItem(body: Box<RosterChange>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [roster::change(body)], object: [body.name], change: [],
+        scopes: [Users], names: [user("name", &mut body.name), peer("contact", &mut body.contact)];
+    /// Removes a contact, and ends the subscriptions in both directions. Also succeeds if there is no such contact.
+    #[cfg(feature = "v0_5")]
+    "remove_roster_item" RemoveRosterItem {
+        /// Name of the user.
+        name: String,
+        /// The contact: the name of a user, or any address.
+        contact: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("contact", address_fault(contact))],
+        object: [name], change: [], scopes: [Users], names: [user("name", name), peer("contact", contact)];
     /// Ends one session of a user. The client can log in again. Also succeeds if the session does not exist.
     "end_session" EndSession {
         /// Name of the user.
@@ -750,10 +787,10 @@ declare::requests! {
         /// The maximum number of events, 1 to 100 (the default).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<u32>,
-    } -> super::EventPage,
+    } -> EventPage,
         role: Admin, writes: false, runs: CaughtUp,
-        check: [super::check::events::read(after.as_deref(), *wait_seconds, *limit)],
-        object: [application.as_ref()?], change: [];
+        check: [events::read(after.as_deref(), *wait_seconds, *limit)],
+        object: [application.as_ref()?], change: [], scopes: [Events], names: [];
     /// Makes the webhook of an application skip or repeat events.
     #[cfg(feature = "v0_5")]
     "seek_application" SeekApplication {
@@ -762,7 +799,7 @@ declare::requests! {
         /// The ID of the event after which delivery continues, `start`, or `now`.
         after: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [super::check::events::position(after)],
+        role: Admin, writes: true, runs: CaughtUp, check: [events::position(after)],
         object: [name], change: [format!("after={after}")];
     /// Adds an application or replaces its settings. Identical settings cause no change.
     #[cfg(feature = "v0_5")]
@@ -773,6 +810,13 @@ declare::requests! {
         /// generates one for a new application.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tokens: Option<Vec<Secret>>,
+        /// Whether the newest other token stays valid beside a single one in `tokens`, until it is retired.
+        #[serde(default)]
+        keep_previous: bool,
+        /// Whether a single given token or signing secret starts a rotation: the newest other one
+        /// stays valid.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        keep_previous: bool,
     } -> Box<ApplicationState>,
         role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
         object: [application.name], change: [];

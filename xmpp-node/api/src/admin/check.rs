@@ -9,6 +9,8 @@ pub(super) mod domains;
 #[cfg(feature = "v0_5")]
 pub(super) mod events;
 pub(super) mod invitations;
+#[cfg(feature = "v0_5")]
+pub(super) mod roster;
 pub(super) mod store;
 mod upload;
 

@@ -1,7 +1,7 @@
 //! The fields of a request that name a user, a room or a domain. A node visits them to confine an
 //! application to its domains. The property `names` of a declaration calls the methods of `Names`.
 
-use super::{AdminError, Affiliations};
+use super::{AdminError, AffiliationName, Affiliations};
 
 /// What a field names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,10 +66,23 @@ impl Names<'_, '_> {
     }
 
     pub(super) fn affiliations(&mut self, affiliations: &mut Affiliations) -> Visited {
-        for (mut address, affiliation) in std::mem::take(affiliations) {
-            self.peer("affiliations", &mut address)?;
-            affiliations.insert(address, affiliation);
+        // A refusal leaves the list as it is, since the node may check it again.
+        let mut completed = Affiliations::new();
+        for (mut address, affiliation) in affiliations.clone() {
+            // Anybody can be removed or banned. An entry like `example.test` is a whole domain.
+            let grants = !matches!(
+                affiliation,
+                AffiliationName::None | AffiliationName::Outcast
+            );
+            match (address.contains('@'), address.contains('.')) {
+                (true, _) | (_, true) if !grants => {}
+                (false, true) => self.domain("affiliations", &mut address)?,
+                _ => self.peer("affiliations", &mut address)?,
+            }
+            completed.insert(address, affiliation);
         }
+
+        *affiliations = completed;
         Ok(())
     }
 

@@ -52,7 +52,7 @@ pub struct UserPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The total number of users in the cluster, regardless of filters.
+    /// The total number of users in the cluster, or in an application's domains, regardless of filters.
     pub total: u64,
 }
 
@@ -65,6 +65,6 @@ pub struct RoomPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The total number of rooms in the cluster, regardless of filters.
+    /// The total number of rooms in the cluster, or in an application's domains, regardless of filters.
     pub total: u64,
 }

@@ -79,6 +79,20 @@ fn the_tag_of_every_request_is_its_name() {
         Request::DisableUser { name: name() },
         Request::EnableUser { name: name() },
         Request::LinkUser { name: name() },
+        #[cfg(feature = "v0_5")]
+        Request::ProvisionUser {
+            name: name(),
+            user_id: None,
+        },
+        #[cfg(feature = "v0_5")]
+        Request::ShowRoster { name: name() },
+        #[cfg(feature = "v0_5")]
+        Request::PutRosterItem(Box::default()),
+        #[cfg(feature = "v0_5")]
+        Request::RemoveRosterItem {
+            name: name(),
+            contact: name(),
+        },
         Request::EndSession {
             name: name(),
             resource: name(),
@@ -251,6 +265,20 @@ fn the_tag_of_every_request_is_its_name() {
         Request::RevealSettings { domain: None },
         Request::SetAcme(Box::default()),
         Request::ShowAcme {},
+        #[cfg(feature = "v0_5")]
+        Request::PutApplication {
+            application: Box::default(),
+            tokens: None,
+            keep_previous: false,
+        },
+        #[cfg(feature = "v0_5")]
+        Request::RotateApplication { name: name() },
+        #[cfg(feature = "v0_5")]
+        Request::RetireApplicationToken { name: name() },
+        #[cfg(feature = "v0_5")]
+        Request::RemoveApplication { name: name() },
+        #[cfg(feature = "v0_5")]
+        Request::ListApplications {},
         Request::PutWebAccount {
             name: name(),
             password: None,

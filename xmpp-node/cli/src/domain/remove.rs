@@ -49,9 +49,24 @@ pub(super) async fn remove(
         erasure.confirm(client, yes).await?;
     }
 
+    let applications = application_names(client).await;
     let answer = done(client, output, &request, &format!("removed domain {name}")).await?;
     report_room_services(client, name).await;
+
+    if let Some((before, after)) = applications.zip(application_names(client).await) {
+        for application in before.iter().filter(|it| !after.contains(it)) {
+            say(format_args!(
+                "Warning: application {application} had no other domain, and was removed too\n"
+            ));
+        }
+    }
     Ok(answer)
+}
+
+/// `None` if the node cannot list them, which does not make the command fail.
+async fn application_names(client: &AdminClient) -> Option<Vec<String>> {
+    let all = client.request(call::ListApplications {}).await.ok()?;
+    Some(all.into_iter().map(|it| it.application.name).collect())
 }
 
 /// Says what has become of the room services below a removed domain. The removal has succeeded, so

@@ -147,6 +147,8 @@ pub(crate) enum Fact<'a> {
     Privileged(BareJid<'a>),
     /// The user of this name was removed or renamed, and nobody has got the name since.
     Vacated(BareJid<'a>),
+    /// Only an application reads the messages of this user, so none waits for a client.
+    Unattended(BareJid<'a>),
     /// New messages of this room are stored.
     StoresMessages(BareJid<'a>),
     /// This room has stored messages.

@@ -123,28 +123,57 @@ impl Application {
         self.scopes.contains(&scope)
     }
 
-    /// Whether it may act on the users or rooms at a domain. The tenants of a room service belong
-    /// to that service.
+    /// Whether it may act on the users or rooms at a domain. A room service includes its tenants,
+    /// except those that have users of their own.
     #[must_use]
     pub fn covers(&self, router: &Router, domain: &str) -> bool {
         let is_named = |domain: &str| self.domains.iter().any(|it| it == domain);
         if router.is_local(domain) {
             return is_named(domain) || self.domains.is_empty() && domain == router.domain();
         }
+        let Some(service) = router.room_service_at(domain).map(|it| it.domain.as_str()) else {
+            return false;
+        };
 
-        router
-            .service_of(domain)
-            .is_some_and(|service| match self.domains.is_empty() {
-                true => router.domain_above(service) == router.domain(),
-                false => is_named(domain) || is_named(service),
-            })
+        let above = router.domain_above(domain);
+        match self.domains.is_empty() {
+            true => above == router.domain(),
+            false => is_named(domain) || is_named(service) && above == router.domain_above(service),
+        }
     }
 
-    /// The domain of a user whom it names without one.
+    /// The number of users in its domains, without anonymous ones.
+    #[must_use]
+    pub fn user_count(&self, router: &Router) -> usize {
+        let named = self.domains.iter().map(String::as_str);
+        let domains: BTreeSet<&str> = named.chain([router.domain()]).collect();
+        let covered = domains.into_iter().filter(|it| self.covers(router, it));
+        covered
+            .map(|it| router.users_at(it).len() - router.anonymous_users_at(it))
+            .sum()
+    }
+
+    /// The domain of a user whom it names without one. The first domain takes precedence, because
+    /// answers name its users in that way.
     #[must_use]
     pub fn user_domain<'a>(&'a self, router: &'a Router) -> &'a str {
-        let named = self.domains.iter().find(|it| router.is_local(it));
-        named.map_or_else(|| router.domain(), String::as_str)
+        match self.domains.iter().find(|it| router.is_local(it)) {
+            Some(named) if !self.covers(router, router.domain()) => named,
+            _ => router.domain(),
+        }
+    }
+
+    /// The same for a room, unless it has no room service.
+    #[must_use]
+    pub fn room_domain<'a>(&'a self, router: &'a Router) -> Option<&'a str> {
+        let default = router.room_service().map(|it| &it.domain);
+        let others = router.room_services().map(|it| &it.domain);
+        let mut all = default
+            .into_iter()
+            .chain(&self.domains)
+            .chain(others)
+            .map(String::as_str);
+        all.find(|it| !router.is_local(it) && self.covers(router, it))
     }
 }
 
@@ -177,6 +206,28 @@ impl Module for Applications {
         {
             forget_domain(cx, domain);
         }
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        let Fact::Manages(name, domain) = fact else {
+            return false;
+        };
+
+        get(router, name).is_some_and(|it| {
+            it.covers(router, domain)
+                || it.domains.is_empty() && router.holds(Fact::Conferences(domain))
+        })
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        let Fact::Unattended(user) = fact else {
+            return false;
+        };
+
+        let mut users = all(router).filter_map(|it| it.user.as_ref());
+        users.any(|it| it.as_str() == user.as_str()) && has_no_login(router, user)
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
@@ -217,7 +268,9 @@ fn put(
         provide_user(cx, user, adopts_user, most_users)?;
     }
 
-    save(cx, new);
+    if get(cx, &new.name) != Some(&new) {
+        save(cx, new);
+    }
     Ok(())
 }
 
@@ -228,23 +281,29 @@ fn provide_user(
     most: u32,
 ) -> Result<(), ConfigureError> {
     let user = jid.entity().ok_or(ConfigureError::Unknown)?;
-    let Some(existing) = cx.account(user) else {
+    if cx.account(user).is_none() {
         cx.put_user(user, &[], most)?;
         // A person who gets this name in the directory must not get the account.
         return local_accounts::execute(
             cx,
             local_accounts::Command::Mark(jid.clone(), Mark::Local),
         );
-    };
+    }
 
-    // A removed application leaves such an account, so that the removal can be reverted.
-    let is_left_over = existing.credentials.sealed.is_empty()
-        && accounts::account(cx, user.as_str())
-            .is_some_and(|it| it.subject.is_none() && *it.mark == Mark::Local);
-    match registered(cx, jid).is_ok() && (adopts || is_left_over) {
+    // A removed application leaves an account without a login, so that the removal can be reverted.
+    match registered(cx, jid).is_ok() && (adopts || has_no_login(cx, user)) {
         true => Ok(()),
         false => Err(ConfigureError::Exists),
     }
+}
+
+/// Whether a user has no password, and neither has nor can get an owner in a directory.
+fn has_no_login(router: &Router, user: BareJid<'_>) -> bool {
+    router
+        .account(user)
+        .is_some_and(|it| it.credentials.sealed.is_empty())
+        && accounts::account(router, user.as_str())
+            .is_some_and(|it| it.subject.is_none() && *it.mark == Mark::Local)
 }
 
 fn save(cx: &mut Effects<'_>, mut application: Application) {
@@ -280,7 +339,11 @@ fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
     let affected = all(cx).filter(|it| it.domains.iter().any(|it| it == domain));
 
     for mut application in affected.cloned().collect::<Vec<_>>() {
-        application.domains.retain(|it| it != domain);
+        // The rooms below a domain go to its next owner too.
+        let is_below = |it: &str| it.strip_suffix(domain).is_some_and(|it| it.ends_with('.'));
+        let is_gone = |it: &str| it == domain || is_below(it) && !cx.is_local(it);
+        application.domains.retain(|it| !is_gone(it));
+
         // An empty list would stand for the first domain.
         match application.domains.is_empty() {
             true => remove(cx, &application.name),

@@ -18,7 +18,7 @@ use super::store::{self, Owners};
 use super::{carbons, offload, presence, strangers};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, Outcome};
+use crate::module::{Event, Fact, Module, Outcome};
 use crate::ns;
 use crate::router::{ConfigureError, Effects, Item, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
@@ -156,6 +156,9 @@ pub(crate) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedSta
         Policy::Store => {}
         Policy::Bounce => return Outcome::Error(StanzaCondition::ServiceUnavailable),
         Policy::Discard => return Outcome::Discarded,
+    }
+    if cx.holds(Fact::Unattended(user)) {
+        return Outcome::Handled;
     }
     if !offload::is_on(cx) {
         return queue(cx, user, message);

@@ -7,6 +7,7 @@
 //! | `items` | the roster itself, its bounds, and how subscriptions change it; no side effects |
 //! | `packed` | how a contact is held in memory |
 //! | `requests` | roster sets |
+//! | `commands` | changes by administrators and applications |
 //! | `versions` | roster gets and pushes, and versioning |
 //! | `transfer` | imports and exports |
 //! | `rename` | items and subscriptions follow a renamed user |
@@ -16,6 +17,7 @@
 //! If a change by the user would exceed a bound or the budget, the client gets `resource-constraint`. Subscription requests of others
 //! are ignored in that case.
 
+mod commands;
 pub(crate) mod items;
 mod packed;
 mod remote;
@@ -25,6 +27,7 @@ mod subscriptions;
 mod transfer;
 pub(crate) mod versions;
 
+pub use self::commands::{Command, listed};
 pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 use self::packed::Flags;
@@ -34,9 +37,9 @@ pub(super) use self::transfer::{export, import, replace};
 use super::shared_roster;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Access, Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Access, Envelope, Event, Iq, Module, Outcome, Target};
 use crate::ns;
-use crate::router::{Effects, Level, Position, Router};
+use crate::router::{ConfigureError, Effects, Level, Position, Router};
 use crate::shared_map::SharedMap;
 use crate::stanza::presence_of;
 use crate::user_list::LIST_BYTES;
@@ -54,7 +57,11 @@ impl Module for Rosters {
     type User = Roster;
     /// Whether the client has requested the roster, and therefore gets pushes (an *interested resource*, RFC 6121, 2.2).
     type Session = bool;
-    type Command = NoCommand;
+    type Command = Command;
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        commands::execute(cx, command)
+    }
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let what = Subscription::of(envelope.stanza)

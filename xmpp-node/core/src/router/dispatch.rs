@@ -180,7 +180,7 @@ impl Effects<'_> {
         };
         let with_id = id.map(|it| stanza.with(None, &stanza_id(it.id, to)));
         let outcome = queue(self, with_id.as_ref().unwrap_or(stanza));
-        if matches!(outcome, Outcome::Queued) {
+        if matches!(outcome, Outcome::Queued | Outcome::Handled) {
             if let Some(id) = id {
                 each!(self, M => M::message_accepted(self, message, id));
             }

@@ -4,6 +4,7 @@
 
 mod accounts;
 mod any_domain;
+mod applications;
 mod archive;
 mod bridges;
 mod contacts;

@@ -1,6 +1,7 @@
 //! Walks through all users or all rooms in steps. Between two steps the router is unlocked, and the node serves its streams.
 
 use xmpp_core::jid::BareJid;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 
@@ -48,6 +49,11 @@ impl Filter {
         self.domain.as_deref().is_none_or(|it| it == jid.domain())
             && (jid.as_str().contains(&self.text) || texts.into_iter().any(contains))
     }
+}
+
+/// Whether a caller may learn of the users or rooms at a domain. An administrator is `None`.
+pub(super) fn sees(caller: Option<&Application>, router: &Router, domain: &str) -> bool {
+    caller.is_none_or(|it| it.covers(router, domain))
 }
 
 impl Node {

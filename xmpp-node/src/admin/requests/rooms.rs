@@ -4,6 +4,7 @@ pub(super) mod changes;
 mod services;
 
 use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{erasure, muc};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
@@ -14,7 +15,7 @@ use xmpp_node_client::nearest::instead;
 
 use super::bridges::not_initialized;
 use super::failure;
-use super::paging::{Entries, Filter};
+use super::paging::{Entries, Filter, sees};
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
 use crate::security::sealing;
@@ -91,33 +92,49 @@ impl Node {
     }
 
     pub(super) async fn list_rooms(&self) -> Rooms {
-        self.room_page(&Filter::all(), None).await.rooms
+        self.room_page(&Filter::all(), None, None).await.rooms
     }
 
-    pub(super) async fn find_rooms(&self, search: &Search) -> RoomPage {
-        self.room_page(&Filter::of(search), search.only).await
+    pub(super) async fn find_rooms(
+        &self,
+        search: &Search,
+        caller: Option<&Application>,
+    ) -> RoomPage {
+        self.room_page(&Filter::of(search), search.only, caller)
+            .await
     }
 
-    async fn room_page(&self, filter: &Filter, only: Option<Only>) -> RoomPage {
+    async fn room_page(
+        &self,
+        filter: &Filter,
+        only: Option<Only>,
+        caller: Option<&Application>,
+    ) -> RoomPage {
+        let is_listed = |router: &router::Router, domain: &str| {
+            !erasure::is_suspended(router, domain) && sees(caller, router, domain)
+        };
         let take = |router: &router::Router, jid: BareJid<'_>, room: &muc::Room| {
             let has_state = only.is_none_or(|it| it == Only::Online && !room.occupants.is_empty());
             let name = match router.room_service() {
                 Some(default) if default.domain == jid.domain() => jid.local(),
                 _ => jid.as_str(),
             };
-            let is_served = !erasure::is_suspended(router, jid.domain());
-            (is_served && has_state && filter.fits(jid, [&room.settings.name]))
-                .then(|| shown(router, name, room))
+            (is_listed(router, jid.domain())
+                && has_state
+                && filter.fits(jid, [&room.settings.name]))
+            .then(|| shown(router, name, room))
         };
         let (rooms, next) = self.page(filter, rooms_after, take).await;
+
+        // The settings of services name the users of any domain, so applications do not get them.
         let router = self.streams.applied.router();
-        let service = router.room_service();
+        let service = router.room_service().filter(|_| caller.is_none());
         let served = router
             .room_services()
-            .filter(|it| !erasure::is_suspended(&router, &it.domain));
+            .filter(|it| caller.is_none() && is_listed(&router, &it.domain));
         let all = router
             .rooms_after("")
-            .filter(|(jid, _)| !erasure::is_suspended(&router, jid.domain()));
+            .filter(|(jid, _)| is_listed(&router, jid.domain()));
         RoomPage {
             rooms: Rooms {
                 domain: service.map(|it| it.domain.clone()),
@@ -131,7 +148,11 @@ impl Node {
         }
     }
 
-    pub(super) fn show_room(&self, name: &str) -> Result<RoomDetails, AdminError> {
+    pub(super) fn show_room(
+        &self,
+        name: &str,
+        caller: Option<&Application>,
+    ) -> Result<RoomDetails, AdminError> {
         let name = self.known_room(name)?;
         let router = self.streams.applied.router();
         let Some(room) = router.room(&name) else {
@@ -152,6 +173,14 @@ impl Node {
             reason: room.ban_reasons().get(jid).cloned(),
             self_registered: self_registered.contains(jid),
         };
+        let summary = shown(&router, &name, room);
+        let groups = groups::of_room(&router, &summary.jid).into_iter();
+        let groups = groups.filter(|(domain, _)| sees(caller, &router, domain));
+        let groups = groups.map(|(domain, name)| RoomGroup {
+            name: name.to_owned(),
+            domain: domain.to_owned(),
+        });
+
         Ok(RoomDetails {
             room: shown(&router, &name, room),
             settings: changes::settings(&room.settings, room.is_archived()),

@@ -11,6 +11,7 @@ mod lists;
 mod lock_out;
 mod rename;
 mod roles;
+mod roster;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
@@ -18,7 +19,7 @@ use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
 
 use super::bridges::not_initialized;
 use super::failure;
@@ -158,6 +159,13 @@ impl Node {
     pub(super) async fn remove_user(&self, name: &str) -> Result<(), AdminError> {
         let name = self.user_name(name)?;
         self.configure_user(&name, &Command::RemoveUser { name: &name })
+            .await
+    }
+
+    /// Removes a user with a grace period, so that the mistake of a program can be reverted.
+    pub(super) async fn remove_user_later(&self, name: String) -> Result<(), AdminError> {
+        const GRACE_SECONDS: u64 = 7 * 86_400;
+        self.schedule_erasure(&[ErasureTarget::User { name }], GRACE_SECONDS)
             .await
     }
 

@@ -34,12 +34,12 @@ enum Reply {
 /// A value that identifies a person, and that no other person ever gets.
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Id {
+pub(super) enum Id {
     Text(String),
     Number(i64),
 }
 
-fn subject(id: Option<Id>) -> Result<String, DirectoryFault> {
+pub(super) fn subject(id: Option<Id>) -> Result<String, DirectoryFault> {
     match id {
         None => Ok("hook".to_owned()),
         Some(Id::Number(id)) => Ok(format!("hook:id {id}")),

@@ -142,12 +142,12 @@ impl Directory {
     }
 }
 
-async fn find(ldap: &Ldap, local: &str) -> Result<Found, DirectoryFault> {
+pub(super) async fn find(ldap: &Ldap, local: &str) -> Result<Found, DirectoryFault> {
     ldap.at_any_server(|session| async move { session.find(local).await })
         .await
 }
 
-fn not_committed(error: UpdateError, local: &str) -> AdminError {
+pub(super) fn not_committed(error: UpdateError, local: &str) -> AdminError {
     AdminError::new(ErrorCode::Timeout, format!("user {local}: {error}"))
 }
 

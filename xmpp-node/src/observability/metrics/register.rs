@@ -119,6 +119,7 @@ impl Metrics {
         r.register_collector(Box::new(self.federation.clone()));
         r.register_collector(Box::new(self.acme.clone()));
         r.register_collector(Box::new(self.domains.clone()));
+        r.register_collector(Box::new(self.api.clone()));
         r.register_collector(Box::new(self.upload.clone()));
         r.register_collector(Box::new(self.store.clone()));
         r.register_collector(Box::new(self.capacities.clone()));

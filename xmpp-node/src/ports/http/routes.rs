@@ -16,7 +16,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
 use crate::connection::Welcome;
-use crate::ports::{bosh, upload};
+use crate::ports::{api, bosh, upload};
 use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 /// A request for the stream.
@@ -37,7 +37,8 @@ pub(super) async fn answer(
     conversation: &HttpConnection<'_>,
 ) -> Response<Body> {
     let is_invitation = request.uri().path().starts_with(PAGE_PATH);
-    if !is_invitation && !request.uri().path().starts_with(upload::PATH) {
+    let is_api = request.uri().path().starts_with(api::PATH);
+    if !is_invitation && !is_api && !request.uri().path().starts_with(upload::PATH) {
         return answer_for_streams(request, conversation)
             .await
             .map(Body::from);
@@ -54,6 +55,14 @@ pub(super) async fn answer(
         return Box::pin(page).await.map(Body::from);
     }
     let admitted = Arc::clone(&conversation.admitted);
+    if is_api {
+        let client = api::Client::new(source, admitted);
+        return conversation
+            .shared
+            .api
+            .answer(request.map(Body::new), client)
+            .await;
+    }
     let client = upload::Client { source, admitted };
     // In a box, since most connections are WebSockets.
     Box::pin(conversation.shared.files.answer(request, client)).await

@@ -89,7 +89,7 @@ async fn find(admin: &Admin, form: &Form) -> Result<MessagePage, AdminError> {
         text: given("text").map(Secret::new),
         until: until
             .map_err(|_| invalid("until", "must be a time such as 2026-03-01T12:00:00Z"))?,
-        limit: None,
+        ..MessageSearch::default()
     };
     admin.request(call::FindMessages(search.into())).await
 }

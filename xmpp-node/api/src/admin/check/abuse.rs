@@ -6,6 +6,11 @@ use crate::config::Fault;
 
 pub(in crate::admin) fn search(search: &MessageSearch) -> Option<Fault> {
     let owner = address_fault(&search.owner).map(|rule| Fault::new("owner", rule));
+    #[cfg(feature = "v0_5")]
+    let owner = owner
+        .or_else(|| text("before", search.before.as_ref()?))
+        .or_else(|| text("after", search.after.as_ref()?));
+
     owner
         .or_else(|| text("id", search.id.as_ref()?))
         .or_else(|| text("with", search.with.as_ref()?))

@@ -24,7 +24,7 @@ impl Application {
             .or_else(|| field("scopes", exposed))
             .or_else(|| count("domains", self.domains.len(), 0..=MAX_DOMAINS))
             .or_else(|| self.domains.iter().find_map(domain))
-            .or_else(|| address("user", &self.user))
+            .or_else(|| address("user", &self.user.clone().filter(|it| !it.is_empty())))
             .or_else(|| address("post_to", &self.post_to))
             .or_else(|| field("requests_per_second", rate.map(|_| "must be 1 to 100000")))
     }

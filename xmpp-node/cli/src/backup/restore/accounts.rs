@@ -4,7 +4,7 @@
 //! Only the administrator can tell, so the command names all of them.
 
 use serde::Serialize;
-use xmpp_node_api::admin::{MAX_PAGE, Search, WebRole, call};
+use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, WebRole, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use crate::backup::Warning;
@@ -15,6 +15,7 @@ use crate::backup::shown::printable;
 pub(in crate::backup) struct Usable {
     web_administrators: Vec<String>,
     web_readers: Vec<String>,
+    applications: Vec<String>,
     bridges: Vec<String>,
     users: Vec<String>,
 }
@@ -38,6 +39,16 @@ impl Usable {
                 WebRole::ReadOnly => all.web_readers.push(account.name),
             }
         }
+
+        let applications = match client.request(call::ListApplications {}).await {
+            // An older node has none.
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest => {
+                Vec::new()
+            }
+            other => other?,
+        };
+        all.applications
+            .extend(applications.into_iter().map(|it| it.application.name));
 
         let bridges = client.request(call::ListBridges { reveal: false }).await?;
         all.bridges.extend(bridges.into_iter().map(|it| it.name));
@@ -98,6 +109,7 @@ impl Usable {
         let all = [
             ("web administrator(s)", &self.web_administrators),
             ("read-only web account(s)", &self.web_readers),
+            ("application(s)", &self.applications),
             ("bridge(s)", &self.bridges),
             ("user(s)", &self.users),
         ];

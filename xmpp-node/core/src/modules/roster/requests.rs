@@ -35,7 +35,11 @@ pub(super) fn set(
 }
 
 /// Removes a contact. The user and the contact do not see each other's presence any more (RFC 6121, 2.5.2).
-fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<Xml, StanzaCondition> {
+pub(super) fn remove(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    jid: &str,
+) -> Result<Xml, StanzaCondition> {
     if shared_roster::are_colleagues(cx, user, jid) {
         return Err(StanzaCondition::NotAllowed);
     }

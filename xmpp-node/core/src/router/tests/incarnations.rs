@@ -21,6 +21,7 @@ pub(super) fn use_administration(place: &mut Place) {
         }
         .into(),
         web_accounts::Command::Remove("admin".to_owned()).into(),
+        applications::add("idle"),
         accounts::admit("gone", None, "s"),
         Command::RemoveUser { name: "gone" },
     ] {

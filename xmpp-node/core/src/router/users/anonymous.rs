@@ -137,6 +137,12 @@ impl Router {
         self.users.origins.all
     }
 
+    /// The number of anonymous users at one domain.
+    pub(crate) fn anonymous_users_at(&self, domain: &str) -> usize {
+        let all = self.users.origins.each.values().flatten();
+        all.filter(|it| it.domain() == domain).count()
+    }
+
     /// Whether the session belongs to an anonymous user.
     pub(crate) fn is_temporary(&self, session: SessionId) -> bool {
         self.temporary_of(session).is_some()

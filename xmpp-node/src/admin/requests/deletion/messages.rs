@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::archive::FoundMessage;
-use xmpp_core::modules::store::{Collection, Query};
+use xmpp_core::modules::store::{Collection, Query, RowId};
 use xmpp_core::modules::{retraction, transfer};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, MessageSummary};
 use xmpp_node_api::time::Timestamp;
@@ -25,12 +25,17 @@ impl Node {
         search: &MessageSearch,
     ) -> Result<MessagePage, AdminError> {
         let (_, found, more) = self.search_messages(search).await?;
+        let characters = if search.full {
+            usize::MAX
+        } else {
+            TEXT_CHARACTERS
+        };
         let summary = |it: FoundMessage| MessageSummary {
             id: it.stored.id,
             time: Timestamp::from_unix_ms(it.time),
             from: it.stored.from,
             to: it.stored.to,
-            text: it.text.chars().take(TEXT_CHARACTERS).collect(),
+            text: it.text.chars().take(characters).collect(),
         };
         Ok(MessagePage {
             messages: found.into_iter().map(summary).collect(),
@@ -50,14 +55,14 @@ impl Node {
         };
         let find = || async {
             let (jid, mut found, _) = self.search_messages(&search).await?;
-            let message = found.pop().ok_or_else(|| no_message(owner, id))?;
+            let message = found.pop().ok_or_else(|| no_message("id", owner, id))?;
             Ok((
                 jid,
                 Object::message(&self.streams.applied.router(), message),
                 (),
             ))
         };
-        self.delete_found(find, no_message(owner, id)).await?;
+        self.delete_found(find, no_message("id", owner, id)).await?;
 
         // The leader removes corrections and files. It continues after this wait if the store is slow.
         let (applied, end) = (&self.streams.applied, Instant::now() + REMAINS_TIMEOUT);
@@ -67,13 +72,13 @@ impl Node {
         Ok(())
     }
 
-    /// The owner, the newest messages that fit, and whether there may be older ones. An unknown id is an error.
+    /// The owner, a page of the messages that fit, and whether there may be more. An unknown id is an error.
     async fn search_messages(
         &self,
         search: &MessageSearch,
     ) -> Result<(Jid, Vec<FoundMessage>, bool), AdminError> {
         let jid = normalised("owner", &address(&search.owner, &self.settings.domain))?;
-        let (query, archive, history) = {
+        let (mut query, archive, mut history) = {
             let router = self.streams.applied.router();
             let is_room = router.room(jid.as_str()).is_some();
             let Some(owner) = jid
@@ -89,42 +94,129 @@ impl Node {
             let history = FoundMessage::in_history(&router, owner, &query);
             (query, transfer::archive_of(&router, owner), history)
         };
-        let (mut found, mut more, limit) = (Vec::new(), false, query.limit as usize);
-        if let Some(collection) = archive {
-            let mut query = Query {
-                collection,
-                ..query
-            };
-            // A page may consist of tombstones.
-            loop {
-                let page = self.stored_rows(query.clone()).await?;
-                found.splice(
-                    ..0,
-                    page.rows
-                        .iter()
-                        .filter_map(|row| FoundMessage::of_row(collection, row)),
-                );
-                more = !page.is_complete;
-                match page.rows.first() {
-                    Some(oldest) if more && found.len() < limit => query.before = vec![oldest.id],
-                    Some(_) | None => break,
-                }
+        self.apply_cursors(search, archive, &mut query, &mut history)
+            .await?;
+
+        let (limit, backwards) = (query.limit as usize, query.backwards);
+        let (mut found, more) = match archive {
+            Some(collection) => {
+                self.archived_messages(Query {
+                    collection,
+                    ..query
+                })
+                .await?
             }
-        }
-        for message in history {
-            if found.iter().all(|it| it.stored.id != message.stored.id) {
-                found.push(message);
-            }
-        }
+            None => (Vec::new(), false),
+        };
+
+        // What the history has beyond a full page belongs to the next one, also at the same time.
+        let edge = if backwards {
+            found.first()
+        } else {
+            found.last()
+        };
+        let edge = edge.filter(|_| more).map(|it| it.time);
+        history.retain(|it| {
+            Some(it.time) != edge && found.iter().all(|other| other.stored.id != it.stored.id)
+        });
+        found.append(&mut history);
+
         if let Some(id) = &search.id {
             found.retain(|it| it.stored.id == *id);
             if found.is_empty() {
-                return Err(no_message(&search.owner, id));
+                return Err(no_message("id", &search.owner, id));
             }
         }
+
         found.sort_by_key(|it| it.time);
-        let newest = found.split_off(found.len().saturating_sub(limit));
-        Ok((jid, newest, more || !found.is_empty()))
+        let excess = found.len().saturating_sub(limit);
+        if backwards {
+            found.drain(..excess);
+        }
+        found.truncate(limit);
+        Ok((jid, found, more || excess > 0))
+    }
+
+    /// Narrows the query and the history of a room to the messages between `after` and `before`.
+    async fn apply_cursors(
+        &self,
+        search: &MessageSearch,
+        archive: Option<Collection>,
+        query: &mut Query,
+        history: &mut Vec<FoundMessage>,
+    ) -> Result<(), AdminError> {
+        for (field, id, is_start) in [
+            ("after", &search.after, true),
+            ("before", &search.before, false),
+        ] {
+            let Some(id) = id else { continue };
+
+            if let Some(row) = self.archived_row(archive, id).await? {
+                // The archive decides the order within one millisecond.
+                history.retain(|it| it.time != row.time && (it.time > row.time) == is_start);
+                match is_start {
+                    true => query.after = vec![row],
+                    false => query.before = vec![row],
+                }
+                continue;
+            }
+
+            let at = history.iter().position(|it| it.stored.id == *id);
+            let at = at.ok_or_else(|| no_message(field, &search.owner, id))?;
+            let (time, first, last) = (history[at].time, *query.times.start(), *query.times.end());
+            if is_start {
+                history.drain(..=at);
+                query.times = time + 1..=last;
+            } else {
+                history.truncate(at);
+                query.times = first..=last.min(time);
+            }
+        }
+        Ok(())
+    }
+
+    async fn archived_row(
+        &self,
+        archive: Option<Collection>,
+        id: &str,
+    ) -> Result<Option<RowId>, AdminError> {
+        let Some(collection) = archive else {
+            return Ok(None);
+        };
+
+        let ids = vec![FoundMessage::row_id(id)];
+        let page = self
+            .stored_rows(Query {
+                ids,
+                ..Query::of(collection)
+            })
+            .await?;
+        Ok(page.rows.first().map(|it| it.id))
+    }
+
+    /// At least as many messages as the query asks for, if they exist, and whether there may be more.
+    async fn archived_messages(
+        &self,
+        mut query: Query,
+    ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
+        let mut found = Vec::new();
+        // A page may consist of tombstones.
+        loop {
+            let page = self.stored_rows(query.clone()).await?;
+            let at = if query.backwards { 0 } else { found.len() };
+            let messages = page
+                .rows
+                .iter()
+                .filter_map(|row| FoundMessage::of_row(query.collection, row));
+            found.splice(at..at, messages);
+
+            let goes_on = !page.is_complete && found.len() < query.limit as usize;
+            match (page.rows.as_slice(), query.backwards) {
+                ([oldest, ..], true) if goes_on => query.before = vec![oldest.id],
+                ([.., newest], false) if goes_on => query.after = vec![newest.id],
+                _ => return Ok((found, !page.is_complete)),
+            }
+        }
     }
 }
 
@@ -151,15 +243,15 @@ fn query(search: &MessageSearch, owner: &Jid, is_room: bool) -> Result<Query, Ad
             .collect(),
         peer: peer.map(|it| it.to_string()),
         words: words.map(str::to_owned).collect(),
-        backwards: true,
+        backwards: search.after.is_none(),
         limit: search.limit.unwrap_or(DEFAULT_LIMIT),
         ..Query::of(Collection::default())
     })
 }
 
-fn no_message(owner: &str, id: &str) -> AdminError {
+fn no_message(field: &str, owner: &str, id: &str) -> AdminError {
     not_found(
-        format!("id: {owner} has no message {id}"),
+        format!("{field}: {owner} has no message {id}"),
         format!("`xmpp abuse find-messages {owner}` shows the ids, which differ between archives"),
     )
 }

@@ -8,6 +8,8 @@ use xmpp_core::modules::sending::{KEYS_OF_ONE, Receipt, Verdict};
 use xmpp_core::router::Bounce;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
+use crate::runtime::managed;
+
 pub(super) fn receipt(verdict: Verdict, from: &Jid, to: &Jid) -> Result<Receipt, AdminError> {
     let (code, text, fix) = match verdict {
         Verdict::Sent(receipt) => return Ok(receipt),
@@ -79,7 +81,12 @@ pub(super) fn invalid(field: &str, error: impl Display) -> AdminError {
 
 pub(super) fn no_user(application: &str) -> AdminError {
     let text = format!("from: application {application} has no user");
-    AdminError::new(ErrorCode::Conflict, text).with_fix("ask an administrator to give it a user")
+    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+        format!(
+            "its user was removed; create it again with `xmpp app set {application} --clear user`"
+        ),
+        "its user was removed; set `user` in the application's entry of spec.applications",
+    ))
 }
 
 pub(super) fn not_own_user(application: &str) -> AdminError {

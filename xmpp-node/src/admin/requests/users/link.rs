@@ -1,4 +1,4 @@
-//! The request `link_user`, and the protection of local users in a domain with a directory.
+//! Requests for a domain with a directory, and the protection of its local users.
 
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
@@ -19,6 +19,31 @@ impl Node {
             );
         };
         directory.link(&self.streams.users(&directory), local).await
+    }
+
+    pub(in crate::admin::requests) async fn provision_user(
+        &self,
+        name: &str,
+        id: Option<String>,
+    ) -> Result<(), AdminError> {
+        let name = self.user_name(name)?;
+        let (local, domain) = name
+            .split_once('@')
+            .unwrap_or((&name, &self.settings.domain));
+        self.require_in_service("name", domain)?;
+
+        let Some(directory) = self.served(domain).and_then(|it| it.directory.clone()) else {
+            let text = format!("name: {domain} has no directory or login hook");
+            return Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("add the user with put_user or invite_user"));
+        };
+        if self.streams.applied.router().user(&name).is_some() {
+            return Err(super::exists(&name));
+        }
+
+        directory
+            .provision(&self.streams.users(&directory), local, id)
+            .await
     }
 
     /// Keeps the directory of the domain, if any, from taking over a new user.

@@ -1,6 +1,7 @@
 //! Requests that list, search and show users.
 
 use xmpp_core::jid::BareJid;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{accounts, erasure, shared_roster};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
@@ -12,7 +13,7 @@ use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 
-use crate::admin::requests::paging::{Entries, Filter};
+use crate::admin::requests::paging::{Entries, Filter, sees};
 use crate::auth::domains::address;
 use crate::node::Node;
 use crate::replication::consensus::types::Member;
@@ -30,7 +31,11 @@ impl Node {
         self.page(&Filter::all(), users_after, take).await.0
     }
 
-    pub(in crate::admin::requests) async fn find_users(&self, search: &Search) -> UserPage {
+    pub(in crate::admin::requests) async fn find_users(
+        &self,
+        search: &Search,
+        caller: Option<&Application>,
+    ) -> UserPage {
         let (filter, members) = (Filter::of(search), self.consensus.members());
         let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
             let has_state = match search.only {
@@ -45,12 +50,29 @@ impl Node {
             let texts = membership
                 .flatten()
                 .flat_map(|it| it.groups.iter().chain([&it.name]));
-            (has_state && !user.is_temporary() && filter.fits(jid, texts))
+            let is_listed = !user.is_temporary() && sees(caller, router, jid.domain());
+            (has_state && is_listed && filter.fits(jid, texts))
                 .then(|| details(router, jid, user, &members))
         };
         let (users, next) = self.page(&filter, users_after, take).await;
-        let total = self.streams.applied.router().lasting_users() as u64;
+
+        let router = self.streams.applied.router();
+        let total =
+            caller.map_or_else(|| router.lasting_users(), |it| it.user_count(&router)) as u64;
         UserPage { users, next, total }
+    }
+
+    pub(in crate::admin::requests) async fn show_user_to(
+        &self,
+        name: &str,
+        caller: Option<&Application>,
+    ) -> Result<UserDetails, AdminError> {
+        let mut user = self.show_user(name).await?;
+        if caller.is_some() {
+            // They name the room services of all domains.
+            user.roles.clear();
+        }
+        Ok(user)
     }
 
     pub(in crate::admin::requests) async fn show_user(

@@ -1,0 +1,272 @@
+//! Requests that change and list applications. Any member fulfils them.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::applications::{
+    self, APPLICATIONS, Application, Command, Scope, TokenHash,
+};
+use xmpp_core::modules::invitations;
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{self, AdminError, ApplicationState, ErrorCode, Secret};
+use xmpp_node_client::nearest::instead;
+use xmpp_node_client::secret::new_secret;
+
+use super::rooms::normalised;
+use crate::auth::domains::address;
+use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
+use crate::runtime::managed;
+
+impl Node {
+    pub(super) fn list_applications(&self) -> Vec<ApplicationState> {
+        let router = self.streams.applied.router();
+        applications::all(&router)
+            .map(|it| shown(&router, it))
+            .collect()
+    }
+
+    pub(super) async fn put_application(
+        &self,
+        wanted: &admin::Application,
+        tokens: Option<Vec<Secret>>,
+        keep_previous: bool,
+        keep_previous: bool,
+    ) -> Result<ApplicationState, AdminError> {
+        if self.consensus.members().is_empty() {
+            return Err(super::bridges::not_initialized());
+        }
+        let mut application = stored(&self.streams.applied.router(), wanted)?;
+        if let Some(user) = &application.user {
+            self.require_in_service("user", user.domain())?;
+        }
+
+        if let Some(tokens) = tokens {
+            application.tokens = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
+            application.tokens.dedup();
+        }
+        let token = match application.tokens.is_empty() {
+            true => Some(add_token(&mut application)?),
+            false => None,
+        };
+
+        let state = self
+            .change_application(
+                application,
+                events,
+                wanted.user.as_ref().is_some_and(|it| !it.is_empty()),
+            )
+            .await?;
+        Ok(ApplicationState { token, ..state })
+    }
+
+    pub(super) async fn rotate_application(
+        &self,
+        name: &str,
+    ) -> Result<ApplicationState, AdminError> {
+        let mut application = self.known_application(name)?;
+        if application.tokens.len() > 1 {
+            let text = format!("name: application {name} already has two valid tokens");
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+                "give the newer token to the application, retire the older one, then rotate again",
+            ));
+        }
+
+        let token = Some(add_token(&mut application)?);
+        let state = self.change_application(application, false).await?;
+        Ok(ApplicationState { token, ..state })
+    }
+
+    pub(super) async fn retire_application_token(&self, name: &str) -> Result<(), AdminError> {
+        let mut application = self.known_application(name)?;
+        application.tokens = Vec::from_iter(application.tokens.pop());
+        self.change_application(application, false).await.map(drop)
+    }
+
+    pub(super) async fn remove_application(&self, name: &str) -> Result<(), AdminError> {
+        let command = Command::Remove(self.known_application(name)?.name).into();
+        match self.configure_at_level(&command, Level::APPLICATIONS).await {
+            // Another request has just removed it.
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+            other => other.map_err(|error| self.level_failure(error, Level::APPLICATIONS)),
+        }
+    }
+
+    pub(super) fn known_application(&self, name: &str) -> Result<Application, AdminError> {
+        let router = self.streams.applied.router();
+        applications::get(&router, name).cloned().ok_or_else(|| {
+            let known = applications::all(&router).map(|it| it.name.as_str());
+            AdminError::new(
+                ErrorCode::NotFound,
+                format!("name: there is no application {name}"),
+            )
+            .with_fix(instead(name, known, "xmpp app list"))
+        })
+    }
+
+    /// Stores an application, unless another request has changed it since it was read. Even an
+    /// unchanged one goes through the log: a stale node must not confirm that a token is revoked.
+    async fn change_application(
+        &self,
+        application: Application,
+        adopts_user: bool,
+    ) -> Result<ApplicationState, AdminError> {
+        let command = Command::Put {
+            application: Box::new(application.clone()),
+            adopts_user,
+            most_users: self.max_users(),
+        };
+        let done = self
+            .configure_at_level(&command.into(), Level::APPLICATIONS)
+            .await;
+        done.map_err(|error| self.application_failure(&application, error))?;
+
+        Ok(shown(&self.streams.applied.router(), &application))
+    }
+
+    fn application_failure(&self, application: &Application, error: ConsensusError) -> AdminError {
+        let user = application.user.as_ref().map_or("", Jid::as_str);
+        let (text, fix) = match error {
+            ConsensusError::Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
+                format!("user: the application would send as {user}, but that name is taken"),
+                "choose another name, or specify the application's user, which may be an existing one",
+            ),
+            ConsensusError::Refused(ConfigureError::InUse) => (
+                "tokens: another application has the same token".to_owned(),
+                "generate a random token for each application",
+            ),
+            ConsensusError::Refused(ConfigureError::Full) => (
+                format!(
+                    "name: the cluster has {APPLICATIONS} applications, or the maximum number of users"
+                ),
+                "remove an unused application or user",
+            ),
+            other => return self.level_failure(other, Level::APPLICATIONS),
+        };
+        AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
+    }
+}
+
+/// The application with these settings, and with the tokens that it has at present.
+fn stored(router: &Router, wanted: &admin::Application) -> Result<Application, AdminError> {
+    let old = applications::get(router, &wanted.name)
+        .cloned()
+        .unwrap_or_default();
+    let is_unknown = |it: &&String| {
+        !old.domains.contains(it) && !router.is_local(it) && router.room_service_at(it).is_none()
+    };
+    if let Some(domain) = wanted.domains.iter().find(is_unknown) {
+        let text = format!("domains: the cluster has neither users nor rooms at {domain}");
+        return Err(AdminError::new(ErrorCode::UnknownDomain, text)
+            .with_fix("choose from `xmpp domain list` and `xmpp room service list`"));
+    }
+
+    let mut new = Application {
+        name: wanted.name.clone(),
+        scopes: wanted.scopes.iter().copied().map(stored_scope).collect(),
+        domains: wanted.domains.clone(),
+        requests_per_second: wanted.requests_per_second,
+        ..old
+    };
+    new.user = Some(user(router, &new, wanted.user.as_deref())?);
+    new.post_to = wanted
+        .post_to
+        .as_deref()
+        .map(|it| recipient(router, &new, it))
+        .transpose()?;
+    Ok(new)
+}
+
+fn user(
+    router: &Router,
+    application: &Application,
+    wanted: Option<&str>,
+) -> Result<Jid, AdminError> {
+    let home = application.user_domain(router);
+    let fits = |it: &Jid| {
+        it.domain() == home
+            || router.is_local(it.domain()) && application.covers(router, it.domain())
+    };
+
+    let kept = application
+        .user
+        .as_ref()
+        .filter(|it| fits(it))
+        .map(Jid::as_str);
+    let name = wanted.or(kept).filter(|it| !it.is_empty());
+    let user = normalised("user", &address(name.unwrap_or(&application.name), home))?;
+    if !fits(&user) {
+        let text = format!(
+            "user: {user} is not in a domain of application {}",
+            application.name
+        );
+        return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!(
+            "choose a user at {home}, or add the domain to the application"
+        )));
+    }
+    Ok(user)
+}
+
+fn recipient(router: &Router, application: &Application, typed: &str) -> Result<Jid, AdminError> {
+    if typed.contains('@') {
+        return normalised("post_to", typed);
+    }
+
+    let Some(domain) = application.room_domain(router) else {
+        let text =
+            format!("post_to: {typed} names a room, but the application's domains have no rooms");
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+            "specify the whole address, or enable chat rooms with `xmpp room serve`",
+            "specify the whole address, or enable chat rooms with spec.rooms of XmppCluster <cluster>",
+        )));
+    };
+    normalised("post_to", &address(typed, domain))
+}
+
+fn replace_tokens(application: &mut Application, tokens: &[Secret], keep_previous: bool) {
+    let mut new: Vec<_> = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
+    new.dedup();
+
+    let previous = application
+        .tokens
+        .iter()
+        .copied()
+        .rfind(|it| !new.contains(it));
+    let kept = previous.filter(|_| keep_previous && new.len() == 1);
+    application.tokens = kept.into_iter().chain(new).collect();
+}
+
+fn add_token(application: &mut Application) -> Result<Secret, AdminError> {
+    let token =
+        new_secret().map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+    application.tokens.push(TokenHash::of(token.expose()));
+    Ok(token)
+}
+
+fn shown(router: &Router, application: &Application) -> ApplicationState {
+    let scopes = admin::Scope::ALL.into_iter();
+    ApplicationState {
+        application: admin::Application {
+            name: application.name.clone(),
+            scopes: scopes
+                .filter(|it| application.has(stored_scope(*it)))
+                .collect(),
+            domains: application.domains.clone(),
+            user: application.user.as_ref().map(Jid::to_string),
+            post_to: application.post_to.as_ref().map(Jid::to_string),
+            requests_per_second: application.requests_per_second,
+        },
+        rotating: application.tokens.len() > 1,
+        token: None,
+        url: invitations::base_url(router).map(str::to_owned),
+    }
+}
+
+pub(in crate::admin) const fn stored_scope(scope: admin::Scope) -> Scope {
+    match scope {
+        admin::Scope::Users => Scope::Users,
+        admin::Scope::Rooms => Scope::Rooms,
+        admin::Scope::Send => Scope::Send,
+        admin::Scope::SendAs => Scope::SendAs,
+        admin::Scope::History => Scope::History,
+        admin::Scope::Events => Scope::Events,
+    }
+}

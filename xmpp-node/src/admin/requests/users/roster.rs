@@ -1,0 +1,119 @@
+//! Requests that show and change the roster of a user.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::roster::{self, Command};
+use xmpp_core::router::{ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
+
+use crate::admin::requests::rooms::normalised;
+use crate::auth::domains::address;
+use crate::node::Node;
+use crate::replication::consensus::ConsensusError;
+
+impl Node {
+    pub(in crate::admin::requests) async fn show_roster(
+        &self,
+        name: &str,
+    ) -> Result<Roster, AdminError> {
+        let user = normalised("name", &self.show_user(name).await?.jid)?;
+        let listed = roster::listed(&self.streams.applied.router(), &user);
+
+        let items = listed.into_iter().map(|(contact, it)| RosterItem {
+            contact,
+            display_name: it.name,
+            groups: it.groups,
+            subscription: subscription(it.to, it.from).to_owned(),
+            pending: it.pending_out,
+        });
+        Ok(Roster {
+            items: items.collect(),
+        })
+    }
+
+    pub(in crate::admin::requests) async fn put_roster_item(
+        &self,
+        change: RosterChange,
+    ) -> Result<(), AdminError> {
+        let (user, contact) = self.user_and_contact(&change.name, &change.contact).await?;
+        if user == contact {
+            return Err(AdminError::new(
+                ErrorCode::Invalid,
+                "contact: must be somebody other than the user",
+            ));
+        }
+        if change.mutual
+            && self
+                .streams
+                .applied
+                .router()
+                .user(contact.as_str())
+                .is_none()
+        {
+            let text = format!("contact: `mutual` requires a user, and there is no user {contact}");
+            return Err(
+                AdminError::new(ErrorCode::UnknownUser, text).with_fix("add the user first")
+            );
+        }
+
+        let text = format!("mutual: one of {user} and {contact} has blocked the other");
+        let blocked = AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("only that user can lift the block");
+        let command = Command::Put {
+            user,
+            contact,
+            name: change.display_name,
+            groups: change.groups.map(FromIterator::from_iter),
+            is_mutual: change.mutual,
+        };
+        self.change_roster(command, blocked).await
+    }
+
+    pub(in crate::admin::requests) async fn remove_roster_item(
+        &self,
+        name: &str,
+        contact: &str,
+    ) -> Result<(), AdminError> {
+        let (user, contact) = self.user_and_contact(name, contact).await?;
+
+        let text = format!("contact: {contact} is in a shared group with {user}");
+        let shared = AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("take one of them out of the group");
+        self.change_roster(Command::Remove { user, contact }, shared)
+            .await
+    }
+
+    async fn user_and_contact(&self, name: &str, contact: &str) -> Result<(Jid, Jid), AdminError> {
+        let user = normalised("name", &self.show_user(name).await?.jid)?;
+        let contact = normalised("contact", &address(contact, &self.settings.domain))?;
+        Ok((user, contact))
+    }
+
+    async fn change_roster(
+        &self,
+        command: Command,
+        not_allowed: AdminError,
+    ) -> Result<(), AdminError> {
+        match self
+            .configure_at_level(&command.into(), Level::APPLICATIONS)
+            .await
+        {
+            Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(not_allowed),
+            Err(ConsensusError::Refused(ConfigureError::Full)) => {
+                let text = "contact: a roster has reached 1000 contacts or 128 KiB, or the budget \
+                            for rosters is exhausted";
+                Err(AdminError::new(ErrorCode::Conflict, text).with_fix("remove unused contacts"))
+            }
+            other => other.map_err(|error| self.level_failure(error, Level::APPLICATIONS)),
+        }
+    }
+}
+
+/// The state as RFC 6121, 2.1.2.5 names it.
+const fn subscription(to: bool, from: bool) -> &'static str {
+    match (to, from) {
+        (false, false) => "none",
+        (true, false) => "to",
+        (false, true) => "from",
+        (true, true) => "both",
+    }
+}
