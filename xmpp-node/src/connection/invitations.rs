@@ -15,8 +15,7 @@ use xmpp_core::modules::invitations::{self, Command, Invitation, Kind, TokenHash
 use xmpp_core::router::{ConfigureError, Item, Session};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
 use xmpp_core::stanza::Stanza;
-use xmpp_core::stream::client::registration::Refusal;
-use xmpp_node_api::admin::MAX_SECRET_BYTES;
+use xmpp_core::stream::client::registration::{Refusal, is_reserved};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
 
@@ -78,6 +77,10 @@ impl StreamContext {
         self.check_registration(invitation)?;
         let user = address(name, invitation.address.domain()).ok_or(Refusal::InvalidName)?;
         let bare = user.entity().ok_or(Refusal::InvalidName)?;
+        if invitation.user().is_none() && is_reserved(bare.local()) {
+            return Err(Refusal::ReservedName);
+        }
+
         // `apply` decides. This check only saves the derivation.
         let (checked, most) = {
             let (router, now) = (self.applied.router(), Timestamp::now().unix_ms());
@@ -123,9 +126,7 @@ impl StreamContext {
         user: &Jid,
         password: &Password,
     ) -> Result<Vec<u8>, Refusal> {
-        let prepared = passwords::prepared(password.expose())
-            .filter(|it| (1..=MAX_SECRET_BYTES).contains(&it.len()));
-        let prepared = Password::new(prepared.ok_or(Refusal::InvalidPassword)?.into_owned());
+        let prepared = passwords::chosen(password)?;
         let (Some(key), Ok(first), Ok(second)) = (
             self.sealing.load_full(),
             sealing::random(),

@@ -5,14 +5,12 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use secrecy::{ExposeSecret as _, SecretString};
 use tracing::info;
 
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::password::{self, Command};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
 use xmpp_core::stanza::Stanza;
-use xmpp_node_api::admin::MAX_SECRET_BYTES;
 
 use super::StreamContext;
 use super::bound::Bound;
@@ -65,10 +63,7 @@ impl Bound {
         {
             return Err(StanzaCondition::ResourceConstraint);
         }
-        let prepared = passwords::prepared(password.expose())
-            .filter(|it| (1..=MAX_SECRET_BYTES).contains(&it.len()));
-        let prepared =
-            SecretString::from(prepared.ok_or(StanzaCondition::NotAcceptable)?.into_owned());
+        let prepared = passwords::chosen(password).map_err(|_| StanzaCondition::NotAcceptable)?;
         let (Some(key), Ok(first), Ok(second)) = (
             context.sealing.load_full(),
             sealing::random(),
@@ -84,11 +79,7 @@ impl Bound {
         let (applied, client) = (Arc::clone(&context.applied), self.name.clone());
         Ok(Box::pin(async move {
             let derive = move || {
-                Credentials::derive(
-                    prepared.expose_secret(),
-                    &[first, second],
-                    DEFAULT_ITERATIONS,
-                )
+                Credentials::derive(prepared.expose(), &[first, second], DEFAULT_ITERATIONS)
             };
             let credentials = Requester::new(Rank::Client, None).run(derive).await;
             if let Ok(sealed) = key.seal(&user, &credentials.encode()) {

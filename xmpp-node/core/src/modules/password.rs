@@ -11,17 +11,24 @@ use serde::{Deserialize, Serialize};
 use super::{abuse, accounts};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::{Entity, Event, Iq, Module, Outcome, Stored, Target};
+use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
+
+/// The minimum length of a password that a user chooses (NIST SP 800-63B).
+pub const MIN_CHARACTERS: usize = 8;
 
 const TIMEOUT: u64 = 20_000;
 /// The longest request that is kept.
 const BYTES: usize = 4096;
 const FORMER_PASSWORD: &str =
     "The password has changed since this session began. Log in with the new password first";
+const UNACCEPTABLE: &str =
+    "The password must have at least 8 characters, at most 1024 bytes, and no control characters";
+const NO_REMOVAL: &str = "Only an administrator can remove an account";
+const OF_DIRECTORY: &str = "Change this password in your organisation's directory";
 
 #[derive(Clone, Copy)]
 pub(crate) struct Password(());
@@ -106,8 +113,22 @@ impl Module for Password {
             _ if abuse::has_former_password(cx, iq.sender) => {
                 Outcome::Explained(StanzaCondition::NotAuthorized, FORMER_PASSWORD)
             }
-            _ => begin(cx, iq, user).map_or_else(Outcome::Error, |()| Outcome::Handled),
+            _ => begin(cx, iq, user)
+                .map_or_else(|it| explain(cx, iq, user, it), |()| Outcome::Handled),
         })
+    }
+
+    /// Only the client's node sees the password, and finds it unacceptable.
+    fn reject(
+        router: &Router,
+        envelope: &Envelope<'_>,
+        condition: StanzaCondition,
+    ) -> Option<Outcome> {
+        let is_ours = router.level() >= Level::ACCOUNT_ERROR_TEXTS
+            && condition == StanzaCondition::NotAcceptable
+            && router.is_local(envelope.domain)
+            && envelope.stanza.has_child("query", ns::REGISTER);
+        is_ours.then_some(Outcome::Explained(condition, UNACCEPTABLE))
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
@@ -196,7 +217,7 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
         .filter(|_| iq.stanza.bytes.len() <= BYTES)
         .ok_or(StanzaCondition::NotAcceptable)?;
     // The password of a directory is changed there.
-    if accounts::account(cx, user.as_str()).is_some_and(|it| it.subject.is_some())
+    if is_of_directory(cx, user)
         || query.child("remove").is_some()
         || query
             .text_of("username")
@@ -218,6 +239,23 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
     };
     cx.change_state(THIS, |it| it.waiting.insert(iq.sender, waiting));
     Ok(())
+}
+
+/// Apps show the text of an error, or else its bare condition.
+fn explain(router: &Router, iq: &Iq<'_>, user: BareJid<'_>, condition: StanzaCondition) -> Outcome {
+    if router.level() < Level::ACCOUNT_ERROR_TEXTS || condition != StanzaCondition::NotAllowed {
+        Outcome::Error(condition)
+    } else if iq.stanza.children().any(|it| it.child("remove").is_some()) {
+        Outcome::Explained(condition, NO_REMOVAL)
+    } else if is_of_directory(router, user) {
+        Outcome::Explained(condition, OF_DIRECTORY)
+    } else {
+        Outcome::Explained(condition, "You can change only your own password")
+    }
+}
+
+fn is_of_directory(router: &Router, user: BareJid<'_>) -> bool {
+    accounts::account(router, user.as_str()).is_some_and(|it| it.subject.is_some())
 }
 
 fn take(cx: &mut Effects<'_>, session: SessionId) -> Option<RoutedStanza> {

@@ -176,3 +176,14 @@ fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that
         4
     );
 }
+
+#[test]
+fn a_refused_removal_names_the_administrator() {
+    let mut place = switched_on();
+    place.ask("ann", "set", DOMAIN, &request("<remove/>"));
+    let answer = place.harness.queue(session("ann")).concat();
+    assert!(
+        answer.contains("Only an administrator can remove"),
+        "{answer}"
+    );
+}

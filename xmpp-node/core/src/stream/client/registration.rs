@@ -3,6 +3,9 @@
 //!
 //! The state of the stream does not change. The caller remembers the token, and writes each answer before it reads on.
 
+mod reserved;
+
+pub use self::reserved::is_reserved;
 use super::{ClientStream, State};
 use crate::data_form::DataForm;
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
@@ -69,12 +72,18 @@ pub enum Refusal {
     /// The name is taken or reserved.
     #[error("This user name is already taken. Choose another one.")]
     NameTaken,
+    /// The name would pass for that of the server or its staff.
+    #[error("This user name is reserved. Choose another one.")]
+    ReservedName,
     /// The invitation names another user.
     #[error("This link is for a different user name.")]
     OtherName,
     /// The password cannot be prepared.
-    #[error("The password must have 1 to 1024 bytes, and no control characters.")]
+    #[error("The password must have at most 1024 bytes, and no control characters.")]
     InvalidPassword,
+    /// The password is below the minimum length.
+    #[error("The password must have at least 8 characters.")]
+    ShortPassword,
     /// The cluster has the maximum number of users.
     #[error("The server has the maximum number of users. Ask the administrator.")]
     TooManyUsers,
@@ -93,10 +102,12 @@ impl Refusal {
         match self {
             Self::NoToken | Self::ContactOnly | Self::NoPasswords => StanzaCondition::NotAllowed,
             Self::InvalidToken => StanzaCondition::ItemNotFound,
-            Self::InvalidName | Self::UnusableName | Self::OtherName | Self::InvalidPassword => {
-                StanzaCondition::NotAcceptable
-            }
-            Self::NameTaken => StanzaCondition::Conflict,
+            Self::InvalidName
+            | Self::UnusableName
+            | Self::OtherName
+            | Self::InvalidPassword
+            | Self::ShortPassword => StanzaCondition::NotAcceptable,
+            Self::NameTaken | Self::ReservedName => StanzaCondition::Conflict,
             Self::TooManyUsers | Self::Throttled(_) | Self::Unavailable => {
                 StanzaCondition::ResourceConstraint
             }
