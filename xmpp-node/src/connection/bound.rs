@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
-use xmpp_core::error::{StanzaCondition, StreamError};
+use xmpp_core::error::StanzaCondition;
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::{Kind, Stanza};
@@ -117,14 +117,14 @@ impl Bound {
             .filter(|session| session.is_served_by(run, self.stream))
         else {
             self.ended = true;
-            let condition = why_lost(&router, self);
+            let error = why_lost(&router, self);
             debug!(
                 name = self.name.as_str(),
                 session = shown(self.session),
-                condition = condition.as_str(),
+                condition = error.condition.as_str(),
                 "no longer bound"
             );
-            return Some(Input::Close(StreamError::new(condition)));
+            return Some(Input::Close(error));
         };
         self.more = session.queue.end() > self.confirmation.written();
         let (accepted, base) = (session.accepted, session.counter_base.accepted);

@@ -1,13 +1,26 @@
 //! The stream error for a peer whose session the router has taken from its stream.
 
-use xmpp_core::error::StreamCondition;
+use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::modules::accounts;
 use xmpp_core::router::{Bridge, Router, SessionId, User};
 
 use super::bound::Bound;
 
 /// Why a stream has lost the session that it had bound.
-pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamCondition {
+pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamError {
+    let error = StreamError::new(condition(router, bound));
+    if error.condition != StreamCondition::NotAuthorized {
+        return error;
+    }
+
+    // The condition alone suggests a wrong password.
+    error.with_text(match router.user(bound.name.bare_str()) {
+        Some(_) => "This account was disabled. Ask your administrator",
+        None => "This account was renamed or removed. Ask your administrator for its new address",
+    })
+}
+
+fn condition(router: &Router, bound: &Bound) -> StreamCondition {
     let name = bound.name.bare_str();
     match router.session(bound.session) {
         // Its user has gone with it. The client can come back as another one.

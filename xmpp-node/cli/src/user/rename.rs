@@ -40,7 +40,7 @@ impl Rename {
             prompt::confirmed(&warning, "rename", "--yes")?;
         }
         let text = format!(
-            "renamed {old} to {new}, and ended the user's sessions; each device must log in with the new address"
+            "renamed {old} to {new}, and ended the user's sessions; each device must log in with the new address. Tell the user, because apps only ask for the password again"
         );
         done(
             client,
