@@ -264,6 +264,7 @@ fn log_in(cx: &mut Effects<'_>, login: Login) -> Result<(), ConfigureError> {
         is_of_directory,
     });
     let kept = used.copied().filter(|_| !login.invalidate);
+    let logs_out = login.invalidate && used.is_some() && issued.is_none();
     device.tokens = match (issued, login.used) {
         (None, None) => present,
         _ => issued.into_iter().chain(kept).collect(),
@@ -275,6 +276,13 @@ fn log_in(cx: &mut Effects<'_>, login: Login) -> Result<(), ConfigureError> {
         device.resource = known.take(id).and_then(|it| it.resource);
         known.devices.push(device);
     });
+
+    if logs_out && cx.level() >= Level::DEVICE_LOGOUT {
+        let device = cx.user_state(THIS, user).and_then(|it| it.find(id));
+        if let Some(resource) = device.and_then(|it| it.resource.clone()) {
+            end(cx, user, &resource);
+        }
+    }
     Ok(())
 }
 

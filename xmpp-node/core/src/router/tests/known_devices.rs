@@ -255,3 +255,32 @@ fn a_restore_ends_all_tokens_and_keeps_the_devices() {
     assert_eq!(nonces(&place, 7), [0; 0]);
     assert_eq!(devices::list(&place.harness.router, ANN).len(), 1);
 }
+
+#[test]
+fn a_logout_ends_the_session_and_push_but_a_replaced_token_does_not() {
+    for issued in [None, Some((2, Mechanism::Unbound))] {
+        let mut place = Place::new();
+        let (phone, proved) = (session("ann"), generation(&place));
+        place
+            .harness
+            .propose(1, &push::Command::Enable(true).into());
+        let enable = "<enable xmlns='urn:xmpp:push:0' jid='a.example.test' node='n'/>";
+        assert_eq!(place.answer("ann", "set", ANN, enable), "");
+        log_in(&mut place, 7, None, 1);
+        link(&mut place, phone, 7, proved);
+
+        let logout = Login {
+            invalidate: true,
+            issued,
+            ..login(&place, 7, Some(1), 0)
+        };
+        propose(&mut place, logout);
+
+        assert_eq!(has_session(&place, phone), issued.is_some());
+        assert!(bind(&mut place, 50, "r", proved));
+        assert_eq!(
+            push::is_registered(&place.harness.router, id(50)),
+            issued.is_some()
+        );
+    }
+}
