@@ -33,6 +33,10 @@ pub(crate) enum Event<'a> {
     AccessAnnounced(BareJid<'a>, Access<'a>),
     /// The shared groups of two users have changed. The flag is whether they must now be shown to or hidden from each other.
     Regrouped(BareJid<'a>, BareJid<'a>, bool),
+    /// This user has got a subscription request that needs an answer.
+    SubscriptionRequested(BareJid<'a>),
+    /// This client has published that its user has read the conversation with this JID (XEP-0490).
+    Displayed(SessionId, &'a str),
     /// A directory has added a user.
     Provisioned(BareJid<'a>),
     /// The lists of this user may name renamed users by their old JIDs.

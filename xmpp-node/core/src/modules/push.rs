@@ -11,6 +11,7 @@
 //! Bounds: a user has [`REGISTRATIONS`] of at most [`BYTES`] each; a further one replaces the oldest. Each holds at most one notification.
 
 mod answers;
+mod catch_up;
 mod content;
 mod encryption;
 mod extensions;
@@ -31,7 +32,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
 use crate::router::{
-    ConfigureError, Digest, Effects, LargeMap, Level, Router, SessionId, checksum_numbers,
+    Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, SessionId, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
@@ -74,6 +75,8 @@ pub(crate) struct Index {
     last_number: u64,
     /// When to look at which registration again.
     due: BTreeSet<(u64, u64)>,
+    /// When to wake which device, see `catch_up`.
+    catch_ups: Added<{ Level::PUSH_CATCH_UP.0 }, BTreeSet<(u64, u64)>>,
 }
 
 impl Stored for Index {
@@ -88,7 +91,7 @@ impl Stored for Index {
                 self.is_on.into(),
                 self.users.checksum(),
                 self.last_number,
-                self.due.len() as u64,
+                (self.due.len() + self.catch_ups.len()) as u64,
             ]),
             false => 0,
         }
@@ -122,9 +125,13 @@ impl Module for Push {
     type Session = ();
     type Command = Command;
 
-    /// Takes the answers of app servers.
+    /// Takes the answers of app servers, and notices read markers.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let stanza = envelope.stanza;
+        if stanza.kind == Kind::Message && !cx.state(THIS).users.is_empty() {
+            catch_up::on_sent(cx, envelope.sender, stanza);
+        }
+
         if stanza.kind != Kind::Iq
             || stanza.answerable
             || envelope.origin.is_client()
@@ -180,6 +187,17 @@ impl Module for Push {
             cx.change_state(THIS, |it| it.due.pop_first());
             notifications::review(cx, number);
         }
+
+        match event {
+            Event::Tick => catch_up::on_tick(cx),
+            Event::SubscriptionRequested(user) => catch_up::on_request(cx, user),
+            Event::Displayed(session, conversation) => {
+                if let Some(reader) = cx.jid_of(session) {
+                    catch_up::on_read(cx, &reader, conversation);
+                }
+            }
+            _ => {}
+        }
     }
 
     fn command(
@@ -212,7 +230,8 @@ impl Module for Push {
     }
 
     fn deadline(index: &Index) -> Option<u64> {
-        index.due.first().map(|(time, _)| *time)
+        let timers = index.due.first().into_iter().chain(index.catch_ups.first());
+        timers.map(|(time, _)| *time).min()
     }
 
     fn digest_configuration(index: &Index, digest: &mut Digest) {
@@ -223,6 +242,14 @@ impl Module for Push {
 
     fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {
         let Message { to, author, stanza } = message;
+        // Rooms take their messages before `outbound` sees them.
+        if let Some((_, reader)) = author
+            && !cx.state(THIS).users.is_empty()
+            && catch_up::is_marker(stanza)
+        {
+            catch_up::on_read(cx, reader, to.as_str());
+        }
+
         match author {
             _ if cx.level() >= Level::PUSH_RECIPIENTS => recipients::notify(cx, message),
             Some((nick, _)) => legacy::notify_occupants(cx, to, nick, stanza),
@@ -275,6 +302,11 @@ fn enable(
     check_reachable(cx, user, &new.service)?;
     let is_same = |old: &Registration| old.service == new.service && old.node == new.node;
     let old = of(cx, user).iter().find(|it| is_same(it));
+    // Apps register at each login, which removes no alert.
+    if let Some((old, kept)) = old.zip(new.catch_up.get_mut(cx.level())) {
+        kept.clone_from(&old.catch_up);
+        kept.due = None;
+    }
     let growth = new.size().saturating_sub(old.map_or(0, Registration::size));
     if old.is_none() || is_current && growth > 0 {
         cx.claim_for(THIS, user, growth)?;
@@ -345,6 +377,9 @@ fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, is_removed: impl Fn(&Registra
 
 fn forget(cx: &mut Effects<'_>, registrations: &[Registration]) {
     for registration in registrations {
+        if let Some(due) = registration.catch_up.due {
+            catch_up::remove_timer(cx, due, registration.number);
+        }
         cx.change_state(THIS, |index| {
             index.users.remove(&registration.number);
             if let Some(it) = registration.state.unconfirmed {

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
+use crate::module::Event;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
 use crate::router::{Effects, Party, Priority, Router, checksum_numbers};
 use crate::tag::{Child, TagReader, checked, first_tag};
@@ -67,6 +68,10 @@ pub(super) fn publish(
             put(cx, owner, (name, config), &id, &text)
         });
     }
+    if name == markers::NODE {
+        cx.emit(Event::Displayed(request.iq.sender, &id));
+    }
+
     let item = element("item").attr("id", id).empty();
     Ok(element("pubsub")
         .ns(PUBSUB)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::content::Content;
 use super::notice::Notice;
 use super::registration::{Registration, Unconfirmed};
-use super::{ACK_TIMEOUT, THIS, change, find, is_on};
+use super::{ACK_TIMEOUT, THIS, catch_up, change, find, is_on};
 use crate::jid::{BareJid, Jid};
 use crate::modules::{accounts, muc};
 use crate::router::{Effects, Level, Router, Session, SessionId};
@@ -16,7 +16,7 @@ const RING_ACK_TIMEOUT: u64 = 1500;
 const CALLS: u32 = 20;
 const CALL_PERIOD: u64 = 60_000;
 /// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a needless one would delay a call.
-const WAKE_INTERVAL: u64 = 20_000;
+pub(super) const WAKE_INTERVAL: u64 = 20_000;
 
 /// A session, and the end of its queue after a message.
 pub(super) type QueueEnd = Option<(SessionId, u64)>;
@@ -48,6 +48,7 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     };
     let time = time.max(details.paused_until);
     let ring_waits = waiting.is_some() && details.notice.as_ref().is_some_and(Notice::rings);
+    catch_up::note_unread(cx, number, &message.from);
     if is_urgent {
         change(cx, number, |it| it.state.details.calls = calls);
     }
@@ -154,6 +155,8 @@ pub(super) fn send(cx: &mut Effects<'_>, number: u64) {
 fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
     let now = cx.now();
     change(cx, number, |it| it.notified = now);
+    catch_up::cancel(cx, number);
+
     if let Some((user, registration)) =
         find(cx, number).filter(|(user, _)| is_on(cx) && !is_disabled(cx, user))
     {

@@ -3,13 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::PUSH;
+use super::catch_up::CatchUp;
 use super::extensions::Extensions;
 use super::notice::Notice;
 use crate::data_form::DataForm;
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::{Position, SessionId, Shared, checksum_numbers};
+use crate::router::{Added, Level, Position, SessionId, Shared, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -30,6 +31,7 @@ pub(super) struct Registration {
     pub(super) state: State,
     /// The errors of the app server since its last result, without temporary ones.
     pub(super) errors: u32,
+    pub(super) catch_up: Added<{ Level::PUSH_CATCH_UP.0 }, CatchUp>,
 }
 
 /// The part of a registration that level 6 has extended.
@@ -160,6 +162,7 @@ impl Registration {
             notified: 0,
             state: State::default(),
             errors: 0,
+            catch_up: Added::default(),
         })
     }
 
@@ -195,6 +198,7 @@ impl Registration {
             self.state.unconfirmed.map_or(0, |it| it.time),
             self.errors.into(),
         ]) ^ self.state.details.checksum()
+            ^ self.catch_up.checksum()
     }
 
     /// The request to the app server. It has no notice below level 6.

@@ -93,6 +93,9 @@ pub(super) fn receive(
     if effect.push {
         versions::push(cx, user, from);
     }
+    if effect.forward && what == Subscription::Subscribe {
+        cx.emit(Event::SubscriptionRequested(user));
+    }
     if effect.confirm {
         send_for(cx, user, from, Subscription::Subscribed);
     }

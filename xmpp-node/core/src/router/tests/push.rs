@@ -1,6 +1,7 @@
 //! Push notifications. Each entry of these tests takes a second.
 
 mod answers;
+mod catch_up;
 mod extensions;
 mod recipients;
 
