@@ -19,15 +19,17 @@ mod legacy;
 mod notice;
 mod notifications;
 mod recipients;
+mod refusals;
 mod registration;
+mod requests;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use self::extensions::Extensions;
+pub use self::refusals::{Obstacle, Refusal, reaches_public_apps, refused};
 use self::registration::Registration;
-use super::federation;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
@@ -77,6 +79,8 @@ pub(crate) struct Index {
     due: BTreeSet<(u64, u64)>,
     /// When to wake which device, see `catch_up`.
     catch_ups: Added<{ Level::PUSH_CATCH_UP.0 }, BTreeSet<(u64, u64)>>,
+    /// Oldest first.
+    refusals: Added<{ Level::PUSH_REFUSALS.0 }, Vec<Refusal>>,
 }
 
 impl Stored for Index {
@@ -86,7 +90,8 @@ impl Stored for Index {
     }
 
     fn checksum(&self) -> u64 {
-        match self.is_on || self.last_number > 0 {
+        let refusals = self.refusals.iter().map(Refusal::checksum);
+        let registrations = match self.is_on || self.last_number > 0 {
             true => checksum_numbers([
                 self.is_on.into(),
                 self.users.checksum(),
@@ -94,7 +99,8 @@ impl Stored for Index {
                 (self.due.len() + self.catch_ups.len()) as u64,
             ]),
             false => 0,
-        }
+        };
+        refusals.fold(registrations, u64::wrapping_add)
     }
 }
 
@@ -156,13 +162,13 @@ impl Module for Push {
             let payload = iq.stanza.children().next();
             let payload = payload.filter(|_| cx.level() >= Level::PUSH_EXTENSIONS);
             match payload.map(|it| Extensions::read(&it)).transpose() {
-                Ok(extensions) => enable(cx, user, iq, extensions.unwrap_or_default()),
+                Ok(extensions) => requests::enable(cx, user, iq, extensions.unwrap_or_default()),
                 Err(InvalidRequest(condition, text)) => {
                     return Some(Outcome::Explained(condition, text));
                 }
             }
         } else {
-            disable(cx, user, iq.stanza)
+            requests::disable(cx, user, iq.stanza)
         };
         Some(done.map(|()| Xml::default()).into())
     }
@@ -280,78 +286,6 @@ fn of_session(router: &Router, session: SessionId) -> impl Iterator<Item = &Regi
         let all = all.unwrap_or_default().iter();
         all.filter(move |it| client.name.resource() == Some(&it.resource))
     })
-}
-
-fn enable(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    iq: &Iq<'_>,
-    extensions: Extensions,
-) -> Result<(), StanzaCondition> {
-    let client = cx.jid_of(iq.sender).ok_or(StanzaCondition::BadRequest)?;
-    let mut new = Registration::read(
-        iq.stanza,
-        cx.state(THIS).last_number + 1,
-        client.resource().unwrap_or_default(),
-    )?;
-    new.set_extensions(extensions);
-    let is_current = cx.level() >= Level::PUSH_EXTENSIONS;
-    if iq.stanza.bytes.len() > if is_current { BYTES } else { LEVEL_5_BYTES } {
-        return Err(StanzaCondition::NotAcceptable);
-    }
-    check_reachable(cx, user, &new.service)?;
-    let is_same = |old: &Registration| old.service == new.service && old.node == new.node;
-    let old = of(cx, user).iter().find(|it| is_same(it));
-    // Apps register at each login, which removes no alert.
-    if let Some((old, kept)) = old.zip(new.catch_up.get_mut(cx.level())) {
-        kept.clone_from(&old.catch_up);
-        kept.due = None;
-    }
-    let growth = new.size().saturating_sub(old.map_or(0, Registration::size));
-    if old.is_none() || is_current && growth > 0 {
-        cx.claim_for(THIS, user, growth)?;
-    }
-    remove(cx, user, is_same);
-    let oldest = of(cx, user)
-        .first()
-        .filter(|_| of(cx, user).len() >= REGISTRATIONS)
-        .map(|it| it.number);
-    remove(cx, user, |it| Some(it.number) == oldest);
-    cx.change_state(THIS, |it| {
-        it.last_number = new.number;
-        it.users.insert(new.number, user.to_string());
-    });
-    cx.change_user(THIS, user, |all| all.0.push(new));
-    Ok(())
-}
-
-/// Checks that notifications can be sent to an app server.
-fn check_reachable(
-    router: &Router,
-    user: BareJid<'_>,
-    service: &Jid,
-) -> Result<(), StanzaCondition> {
-    let (local, domain) = (user.domain(), service.domain());
-    if !router.is_remote(domain) {
-        let bridge = router.bridge(domain).map(drop);
-        return bridge.ok_or(StanzaCondition::RemoteServerNotFound);
-    }
-    let is_for_push = federation::access(router, local, domain) == federation::Access::Push
-        && service.as_str() == domain;
-    let refusal = federation::refusal(router, local, domain).filter(|_| !is_for_push);
-    refusal.map_or(Ok(()), |(condition, _)| Err(condition))
-}
-
-fn disable(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
-    request: &RoutedStanza,
-) -> Result<(), StanzaCondition> {
-    let Registration { service, node, .. } = Registration::read(request, 0, "")?;
-    remove(cx, user, |it| {
-        it.service == service && (node.is_none() || it.node == node)
-    });
-    Ok(())
 }
 
 /// Whether a resource of a user has made a registration.

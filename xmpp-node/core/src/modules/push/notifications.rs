@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::content::Content;
 use super::notice::Notice;
 use super::registration::{Registration, Unconfirmed};
-use super::{ACK_TIMEOUT, THIS, catch_up, change, find, is_on};
+use super::{ACK_TIMEOUT, THIS, catch_up, change, find, is_on, refusals};
 use crate::jid::{BareJid, Jid};
 use crate::modules::{accounts, muc};
 use crate::router::{Effects, Level, Router, Session, SessionId};
@@ -165,6 +165,9 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
             registration.service.clone(),
             registration.notification(user.domain(), cx.position(), notice),
         );
+        // The settings may have changed since the registration. Routing enforces them.
+        let _ = refusals::check(cx, user.domain(), &service);
+
         // The present position may be that of the message.
         cx.reserve(1);
         cx.send_to(&service, &request);

@@ -277,6 +277,8 @@ impl Level {
     pub const UNICODE_SEARCH_TERMS: Self = V0_5;
     /// The upload slots of a user end when the user's access is revoked.
     pub const REVOKED_SLOTS: Self = V0_5;
+    /// The cluster remembers the app servers that it may not reach.
+    pub const PUSH_REFUSALS: Self = V0_5;
     /// A phone is woken for a contact request, and when its alerts were read elsewhere.
     pub const PUSH_CATCH_UP: Self = V0_5;
     /// A device that gives up its token loses its session and its push registration.

@@ -4,6 +4,7 @@ mod answers;
 mod catch_up;
 mod extensions;
 mod recipients;
+mod refusals;
 
 use super::rooms::{Place, ROOM, client, full, session};
 use super::*;
