@@ -16,6 +16,7 @@ mod overridden;
 pub(crate) mod parts;
 mod recovery;
 pub mod settings;
+mod shared_certificate;
 mod shutdown;
 mod size;
 pub mod status;
@@ -162,6 +163,7 @@ impl Node {
                 settings.size.users,
                 settings.tokens.clone(),
                 Arc::clone(&sealing),
+                settings.tls.shown(),
             ),
             applied,
             proposals,

@@ -175,6 +175,7 @@ impl Node {
         self.spawn(tasks, |_| files.run());
         self.spawn(tasks, Self::watch_capacities);
         self.spawn(tasks, Self::follow_size);
+        self.spawn(tasks, Self::keep_shared_certificate);
         self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
         self.spawn(tasks, sync_directories);
         if managed::check_not_isolated().is_ok() {

@@ -44,6 +44,8 @@ pub(super) enum ClusterCommand {
         /// PEM file with the certificates of all nodes.
         bundle: PathBuf,
     },
+    /// Make all members present this member's certificate to clients, so that a failover needs no new trust.
+    ShareCertificate,
     /// Create a cluster with this empty node as its first member. On a stopped node, this takes effect at the next
     /// start.
     Initialize {
@@ -118,6 +120,9 @@ impl ClusterCommand {
             Self::Trust { .. } => managed::refuse_with(
                 "the operator issues the certificates that members use to authenticate each other; for the server certificate, change spec.tls",
             )?,
+            Self::ShareCertificate => {
+                managed::refuse_with("all members already present the certificate of spec.tls")?
+            }
             _ => managed::refuse("spec.replicas")?,
         }
         let client = &target.client()?;
@@ -182,6 +187,10 @@ impl ClusterCommand {
             } => level::raise(client, yes, output).await,
             Self::Limits(wanted) => settings::limits(client, wanted, output).await,
             Self::Contacts(wanted) => settings::contacts(client, wanted, output).await,
+            Self::ShareCertificate => {
+                let text = "the members share one certificate from the cluster's CA";
+                done(client, output, &Request::ShareCertificate {}, text).await
+            }
             Self::TransferLeader { to } => {
                 let to = to.map(Member::Name);
                 done(

@@ -49,6 +49,7 @@ modules! {
     web_accounts::WebAccounts(Command),
     applications::Applications(Command),
     acme::Acme(Command),
+    shared_certificate::SharedCertificate(Command),
     federation::Federation(Command),
     sizing::Sizing,
     shares::Shares,

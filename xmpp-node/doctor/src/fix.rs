@@ -165,6 +165,7 @@ pub const HOST_ONLY: &[&str] = &[
     "xmpp cluster limits --budget",
     "xmpp cluster reach",
     "xmpp cluster remove",
+    "xmpp cluster share-certificate",
     "xmpp cluster trust",
     "xmpp disable",
     "xmpp domain add",

@@ -28,6 +28,7 @@ mod paging;
 mod rooms;
 mod sending;
 mod settings;
+mod shared_certificate;
 mod size;
 mod storage;
 mod stores;
@@ -207,6 +208,7 @@ impl Node {
             Invite(wanted) => self.invite(*wanted).await?,
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
             SetAcme(wanted) => self.set_acme(*wanted).await?,
+            ShareCertificate {} => self.share_certificate().await?,
             ShowAcme {} => self.acme_state(),
             PutApplication { application, tokens } => self.put_application(&application, tokens).await?,
             RotateApplication { name } => self.rotate_application(&name).await?,

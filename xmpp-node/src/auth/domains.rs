@@ -5,6 +5,7 @@
 //! login and its tokens stay with the file until a request names them.
 
 pub(crate) mod certificates;
+mod shared_certificate;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -28,7 +29,7 @@ use crate::auth::jwt::Tokens;
 pub(crate) use crate::replication::applied_state::address;
 use crate::runtime::lock;
 use crate::security::sealing::{SealingError, SealingKey};
-use crate::security::tls::Shown;
+use crate::security::tls::{Shown, Swapped};
 
 /// All domains.
 #[derive(Debug)]
@@ -39,6 +40,9 @@ pub struct Domains {
     /// What was opened, with the sealed settings from which it came.
     opened: Mutex<HashMap<String, (router::Domain, Arc<Served>)>>,
     certificates: certificates::Opened,
+    /// The node's own certificate.
+    own: Arc<Swapped>,
+    shared: Mutex<Option<shared_certificate::Opened>>,
 }
 
 /// One domain.
@@ -66,6 +70,7 @@ impl Domains {
         max_users: Option<u32>,
         tokens: Option<Arc<Tokens>>,
         sealing: Arc<ArcSwapOption<SealingKey>>,
+        own: Arc<Swapped>,
     ) -> Self {
         let tokens = tokens.filter(|_| clients.anonymous);
         let first = Served {
@@ -85,6 +90,8 @@ impl Domains {
             sealing,
             opened: Mutex::default(),
             certificates: certificates::Opened::default(),
+            own,
+            shared: Mutex::default(),
         }
     }
 

@@ -26,6 +26,7 @@ mod client_certificates;
 mod contents;
 mod end_point;
 mod files;
+mod issuer;
 mod material;
 mod pins;
 mod reload;

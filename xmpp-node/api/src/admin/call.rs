@@ -769,6 +769,11 @@ declare::requests! {
     "set_acme" SetAcme(body: Box<Acme>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [acme::check(body)], object: [body.directory],
         change: [format!("enabled={} terms_accepted={}", body.enabled, body.terms_accepted)];
+    /// Makes all members present this node's certificate from the cluster's CA to clients. Changes nothing if they
+    /// already share one.
+    #[cfg(feature = "v0_5")]
+    "share_certificate" ShareCertificate {} -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows the ACME settings, and the certificate or the failure of each name.
     "show_acme" ShowAcme {} -> Box<AcmeState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];

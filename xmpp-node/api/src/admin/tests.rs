@@ -264,6 +264,8 @@ fn the_tag_of_every_request_is_its_name() {
         Request::Invite(Box::default()),
         Request::RevealSettings { domain: None },
         Request::SetAcme(Box::default()),
+        #[cfg(feature = "v0_5")]
+        Request::ShareCertificate {},
         Request::ShowAcme {},
         #[cfg(feature = "v0_5")]
         Request::PutApplication {

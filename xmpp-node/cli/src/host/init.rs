@@ -123,7 +123,7 @@ impl InitCommand {
             creators: Vec::new(),
             owners: Vec::new(),
         };
-        let mut requests = vec![chat, rooms];
+        let mut requests = vec![chat, rooms, Request::ShareCertificate {}];
         if let expected_users @ Some(_) = self.expected_users {
             let (size, memory) = (Size::new(expected_users), cgroup::available_memory());
             if let Some(fault) = memory.and_then(|it| size.memory_fault(it, "this host")) {

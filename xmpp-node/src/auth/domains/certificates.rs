@@ -3,8 +3,9 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
+use rustls::pki_types::CertificateDer;
 use secrecy::ExposeSecret as _;
-use xmpp_core::modules::acme;
+use xmpp_core::modules::{acme, shared_certificate};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_api::time::Timestamp;
@@ -21,9 +22,28 @@ pub(super) struct Opened(Mutex<HashMap<String, Entry>>);
 type Entry = (Vec<u8>, Arc<Shown>);
 
 impl Domains {
-    /// Whether [`Self::certificate`] may have a result for any name.
+    /// Whether clients may get another certificate than the node's own.
     pub(crate) fn has_certificates(router: &Router) -> bool {
-        !router.domains().is_empty() || acme::state(router).settings.enabled
+        !router.domains().is_empty()
+            || acme::state(router).settings.enabled
+            || shared_certificate::get(router).is_some()
+    }
+
+    /// The certificate that the clients of a domain get.
+    pub(crate) fn presented(&self, router: &Router, domain: &str) -> Arc<Shown> {
+        self.certificate(router, domain)
+            .or_else(|| self.shared_certificate(router))
+            .unwrap_or_else(|| self.own.in_force())
+    }
+
+    /// The CA of that certificate, if it is limited to the cluster's domains.
+    pub(crate) fn limited_ca(
+        &self,
+        router: &Router,
+        domain: &str,
+    ) -> Option<CertificateDer<'static>> {
+        let presented = self.presented(router, domain);
+        presented.limited_ca(|it| router.is_local(it)).cloned()
     }
 
     /// The certificate for a domain, a room service or the public host name; `None` if the name has none of its own. One from ACME

@@ -36,11 +36,18 @@ impl ByName {
         drop(router);
         first.certificate.as_ref()?.0.valid_for(name)
     }
+
+    fn shared(&self) -> Option<Arc<CertifiedKey>> {
+        let router = self.streams.applied.router();
+        Some(self.streams.domains.shared_certificate(&router)?.key())
+    }
 }
 
 impl ResolvesServerCert for ByName {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let found = hello.server_name().and_then(|it| self.of_first_domain(it));
-        found.or_else(|| self.own.resolve(hello))
+        found
+            .or_else(|| self.shared())
+            .or_else(|| self.own.resolve(hello))
     }
 }

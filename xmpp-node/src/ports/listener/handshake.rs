@@ -228,6 +228,8 @@ async fn negotiate(
     }
     let has_choice =
         !matches!(port, Port::Component(_)) && Domains::has_certificates(&context.applied.router());
+    // The configuration of that port has further choices.
+    let is_for_browsers = matches!(port, Port::WebSocket(_));
     let (acceptor, context) = (acceptor.clone(), Arc::clone(context));
     let accept = async move |socket| {
         if !has_choice {
@@ -236,11 +238,13 @@ async fn negotiate(
         let begun = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
         let indicated = begun.client_hello().server_name().map(str::to_owned);
         let name = domain.or(indicated).and_then(|it| Jid::parse(&it).ok());
-        let shown = name.and_then(|it| {
-            context
-                .domains
-                .certificate(&context.applied.router(), it.as_str())
-        });
+        let shown = {
+            let (domains, router) = (&context.domains, context.applied.router());
+            match name.and_then(|it| domains.certificate(&router, it.as_str())) {
+                None if !is_for_browsers => domains.shared_certificate(&router),
+                named => named,
+            }
+        };
         let config = shown.as_ref().map_or_else(
             || Arc::clone(acceptor.config()),
             |it| it.instead(acceptor.config()),

@@ -13,6 +13,7 @@
 //! 4.2.1.10) confine it to the domain.
 
 pub mod backup;
+pub(crate) mod shared;
 
 use std::fmt;
 use std::path::Path;

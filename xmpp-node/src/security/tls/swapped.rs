@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use rustls::ServerConfig;
+use rustls::pki_types::CertificateDer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
-use super::{end_point, is_valid_for};
+use super::{end_point, is_valid_for, issuer};
 
 /// Gives each handshake the certificate in force.
 #[derive(Debug)]
@@ -19,6 +20,8 @@ pub struct Shown {
     key: Arc<CertifiedKey>,
     /// `tls-server-end-point` (RFC 5929, 4.1).
     pub end_point: Option<Vec<u8>>,
+    /// The domains to which the CA at the end of the chain is limited.
+    permitted: Option<Vec<String>>,
 }
 
 impl Swapped {
@@ -40,7 +43,31 @@ impl Swapped {
 impl Shown {
     pub(super) fn new(key: Arc<CertifiedKey>) -> Self {
         let end_point = key.cert.first().and_then(|leaf| end_point::hash(leaf));
-        Self { key, end_point }
+        let permitted = key.cert.last().and_then(|it| issuer::permitted_domains(it));
+        Self {
+            key,
+            end_point,
+            permitted,
+        }
+    }
+
+    /// Its root CA, if that can vouch only for our own domains, so that installing it is safe.
+    pub(crate) fn limited_ca(
+        &self,
+        is_ours: impl Fn(&str) -> bool,
+    ) -> Option<&CertificateDer<'static>> {
+        let is_limited = self.permitted.as_ref()?.iter().all(|it| is_ours(it));
+        self.key.cert.last().filter(|_| is_limited)
+    }
+
+    /// Whether another certificate has the same issuer and the same names.
+    pub(crate) fn is_like(&self, other: &CertificateDer<'_>) -> bool {
+        let own = self
+            .key
+            .cert
+            .first()
+            .and_then(|it| issuer::issuer_and_names(it));
+        own.is_some() && own == issuer::issuer_and_names(other)
     }
 
     /// The certificate, whatever it is valid for.

@@ -277,6 +277,8 @@ impl Level {
     pub const UNICODE_SEARCH_TERMS: Self = V0_5;
     /// The upload slots of a user end when the user's access is revoked.
     pub const REVOKED_SLOTS: Self = V0_5;
+    /// All members can present one certificate from the cluster's CA.
+    pub const SHARED_CERTIFICATE: Self = V0_5;
     /// The cluster remembers the app servers that it may not reach.
     pub const PUSH_REFUSALS: Self = V0_5;
     /// A phone is woken for a contact request, and when its alerts were read elsewhere.

@@ -17,6 +17,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("contact_addresses", ""),
     ("web_accounts", ""),
     ("acme", ""),
+    ("shared_certificate", ""),
     ("sizing", ""),
     ("private_xml", ""),
     ("spam_reports", ""),

@@ -4,7 +4,7 @@ use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
 use crate::jid::BareJid;
 use crate::modules::store::disabled_chat;
-use crate::modules::{acme, incarnation, muc, web_accounts};
+use crate::modules::{acme, incarnation, muc, shared_certificate, web_accounts};
 
 /// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not the first of her name.
 pub(super) fn use_administration(place: &mut Place) {
@@ -27,6 +27,14 @@ pub(super) fn use_administration(place: &mut Place) {
     ] {
         place.harness.propose(1, &command);
     }
+    if place.harness.router.level() >= Level::SHARED_CERTIFICATE {
+        let put = shared_certificate::Command::Put(shared_certificate::Certificate {
+            chain: "chain".to_owned(),
+            key: vec![1],
+        });
+        place.harness.propose(1, &put.into());
+    }
+
     let (router, ann) = (&mut place.harness.router, accounts::jid("ann"));
     router.restore_user::<incarnation::Incarnations>(&ann, incarnation::Incarnation(1));
 }

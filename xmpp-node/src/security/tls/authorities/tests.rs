@@ -142,3 +142,46 @@ fn a_restore_keeps_a_certificate_of_a_third_ca_and_refuses_a_ca_with_a_wrong_key
     assert!(backup::adopt(dir.path(), DOMAIN, &ca, Timestamp::now()).is_err());
     Ok(())
 }
+
+fn presented(dir: &Path) -> Result<crate::security::tls::Shown> {
+    let pair = xmpp_node_api::admin::Certificate {
+        chain: read(dir, DOMAIN_NODE.certificate)?,
+        key: Secret::new(read(dir, DOMAIN_NODE.key)?),
+    };
+    let opened = crate::security::tls::Shown::of_domain(DOMAIN, &pair);
+    Ok(opened.map_err(|fault| anyhow!("{fault}"))?.0)
+}
+
+#[test]
+fn the_shared_certificate_is_renewed_when_due_and_only_by_its_own_ca() -> Result<()> {
+    let ((dir, _), (other, _)) = (installed()?, installed()?);
+    let (dir, other) = (dir.path(), other.path());
+    let sealing = crate::security::sealing::SealingKey::generate()?;
+    assert_eq!(shared::of_node(dir, &presented(other)?, &sealing)?, None);
+    let old = shared::of_node(dir, &presented(dir)?, &sealing)?.context("shared")?;
+
+    let day = |number: i64| Timestamp::now() + SignedDuration::from_hours(24 * number);
+    let renewed = |dir, now| shared::renewed(dir, &old, DOMAIN, &sealing, now);
+    assert_eq!(renewed(dir, day(200))?, None);
+    assert_eq!(renewed(other, day(300))?, None);
+
+    let new = renewed(dir, day(300))?.context("renewed")?;
+    assert!(shared::open(&new, DOMAIN, &sealing)?.1.not_after > day(660));
+    Ok(())
+}
+
+#[test]
+fn only_a_ca_with_constraints_to_our_domains_counts_as_limited() -> Result<()> {
+    let (dir, mut authorities) = installed()?;
+    let shown = presented(dir.path())?;
+    assert_eq!(
+        shown.limited_ca(|it| it == DOMAIN),
+        Some(&authorities.domain()?)
+    );
+    assert_eq!(shown.limited_ca(|it| it == "chat.example.test"), None);
+
+    authorities.domain = Authority::create("unlimited", None)?;
+    authorities.install(dir.path(), DOMAIN, &NodeKey::generate()?, "")?;
+    assert_eq!(presented(dir.path())?.limited_ca(|_| true), None);
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! The request `share_certificate`.
+
+use tokio::task::spawn_blocking;
+use xmpp_core::modules::shared_certificate::Command;
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+
+use super::bridges::not_initialized;
+use crate::node::Node;
+use crate::runtime::managed;
+use crate::security::tls::authorities::shared;
+
+impl Node {
+    /// Shares the node's present certificate, so that the apps which have accepted it need no new trust.
+    pub(super) async fn share_certificate(&self) -> Result<(), AdminError> {
+        let sealing = self.streams.sealing.load_full();
+        let sealing = sealing.ok_or_else(not_initialized)?;
+        let in_use = self
+            .streams
+            .domains
+            .shared_certificate(&self.streams.applied.router());
+        if in_use.is_some() {
+            return Ok(());
+        }
+
+        let tls = &self.settings.tls;
+        let dir = tls.ca_dir().ok_or_else(not_of_cluster)?.to_owned();
+        let own = tls.shown().in_force();
+        let read = spawn_blocking(move || shared::of_node(&dir, &own, &sealing)).await;
+        let certificate = read
+            .unwrap_or_else(|error| Err(error.into()))
+            .map_err(|error| AdminError::new(ErrorCode::Internal, format!("{error:#}")))?
+            .ok_or_else(not_of_cluster)?;
+
+        let command = Command::Put(certificate).into();
+        let done = self
+            .configure_at_level(&command, Level::SHARED_CERTIFICATE)
+            .await;
+        done.map_err(|error| self.level_failure(error, Level::SHARED_CERTIFICATE))
+    }
+}
+
+fn not_of_cluster() -> AdminError {
+    let text = "this node's certificate was not issued by a CA that the members hold";
+    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+        "install one certificate on all members with `xmpp domain set <domain> --certificate-file \
+         <file> --key-file <file>`",
+        "do nothing: all members already present the certificate of spec.tls",
+    ))
+}

@@ -1,0 +1,56 @@
+//! The leader renews the certificate that all members present to clients.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::task::spawn_blocking;
+use tracing::{info, warn};
+use xmpp_core::modules::shared_certificate::{self, Command};
+
+use super::Node;
+use crate::runtime::ticks;
+use crate::security::tls::authorities::shared;
+
+impl Node {
+    /// Renews it whenever it is due. Ends only on a node without the cluster's CA.
+    pub(crate) async fn keep_shared_certificate(self: Arc<Self>) {
+        let mut logged = None;
+        while self.settings.tls.ca_dir().is_some() {
+            ticks::next(PERIOD).await;
+
+            let renewed = self.renew_shared_certificate().await;
+            let fault = renewed.err().map(|it| format!("{it:#}"));
+            if let Some(fault) = fault.as_ref().filter(|_| fault != logged) {
+                warn!(%fault, "the shared certificate cannot be renewed");
+            }
+            logged = fault;
+        }
+    }
+
+    async fn renew_shared_certificate(&self) -> anyhow::Result<()> {
+        if self.leader() != Some(self.consensus.local.id) {
+            return Ok(());
+        }
+
+        let present = shared_certificate::get(&self.streams.applied.router()).cloned();
+        let (Some(present), Some(dir), Some(sealing)) = (
+            present,
+            self.settings.tls.ca_dir(),
+            self.streams.sealing.load_full(),
+        ) else {
+            return Ok(());
+        };
+
+        let (dir, domain) = (dir.to_owned(), self.settings.domain.clone());
+        let renew = move || shared::renewed(&dir, &present, &domain, &sealing, Timestamp::now());
+        if let Some(next) = spawn_blocking(renew).await?? {
+            self.consensus.configure(&Command::Put(next).into()).await?;
+            info!("the shared certificate was renewed");
+        }
+        Ok(())
+    }
+}
+
+/// A cluster that was off for months needs its renewal soon after the start.
+const PERIOD: Duration = Duration::from_secs(10);
