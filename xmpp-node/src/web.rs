@@ -10,6 +10,7 @@ mod admin;
 mod jitsi;
 mod overview;
 mod picture;
+mod setup;
 mod status;
 mod traffic;
 
@@ -99,6 +100,7 @@ impl Pages {
     }
 
     async fn parts(&self) -> String {
+        self.node.check_issuers().await;
         let figures = self.figures().await;
         let status = self.node.status_without_digest();
         let jitsi = self.node.jitsi_details();

@@ -4,6 +4,8 @@
 //! they are missing.
 
 #[cfg(feature = "v0_5")]
+mod apps;
+#[cfg(feature = "v0_5")]
 mod backups;
 mod capacity;
 mod disk;
@@ -35,6 +37,8 @@ use serde::{Deserialize, Serialize};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
+#[cfg(feature = "v0_5")]
+pub use self::apps::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
 #[cfg(feature = "v0_5")]
 pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
@@ -178,6 +182,14 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<crate::admin::WebhookStatus>,
+    /// The domains whose clients get a certificate that is not from a public CA.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_certificates: Vec<PrivateCertificate>,
+    /// Push notifications, if they are enabled.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub push: Option<PushStatus>,
     /// The certificates from ACME, if it is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<crate::admin::AcmeStatus>,

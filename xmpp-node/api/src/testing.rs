@@ -105,6 +105,10 @@ pub fn sample(number: u64) -> NodeStatus {
         backups: None,
         size: None,
         incoming_snapshot: None,
+        #[cfg(feature = "v0_5")]
+        private_certificates: Vec::new(),
+        #[cfg(feature = "v0_5")]
+        push: None,
         acme: None,
         federation: None,
     }

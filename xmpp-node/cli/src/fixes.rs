@@ -69,7 +69,8 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> String {
     let fix = match obstacle {
         Obstacle::Silence => {
             return managed::either(
-                "start the node with `xmpp enable`, or create one with `xmpp init <domain>`; to \
+                "start the node with `xmpp enable`; on a new host, join a cluster with the command \
+                 that `xmpp invite` prints on a member, or create one with `xmpp init <domain>`; to \
                  use another node, pass --socket, --node or --admin",
                 "the operator starts the node; check `kubectl describe` and `kubectl logs` for \
                  this pod",

@@ -43,6 +43,7 @@ pub(super) async fn recover(
     }
     let response = client.call(&Request::Recover {}).await?;
     let id = begun(client).await?;
+    let add_host = xmpp_doctor::setup::add_host(&client.status().await?);
     Answer::of(output, &response, || {
         let gap = match survivors.store_lacks {
             0 => String::new(),
@@ -52,7 +53,7 @@ pub(super) async fn recover(
             "Success: {} is now the only member of cluster {id}{gap}; next, {}\n",
             survivors.name,
             managed::either(
-                "run `xmpp cluster join <address>` on each new node",
+                &add_host,
                 "wait until the operator has added the other members"
             )
         )

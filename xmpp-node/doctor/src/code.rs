@@ -124,6 +124,8 @@ codes! {
     FederationLinkFailing = "federation_link_failing", "The link to a remote server fails, and stanzas are queued for it.";
     ServersRefused = "servers_refused", "A node rejected remote servers in the last 15 minutes because of a certificate, the policy, a stream error or a limit.";
     FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
+    PushRefused = "push_refused", "Phones get no push notifications, because the settings do not allow their app server.";
+    CertificateNotShared = "certificate_not_shared", "Each member presents its own certificate from the cluster's CA to clients.";
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
     NameConfusable = "name_confusable", "Most apps cannot tell the names of two users or two rooms apart.";
     NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";

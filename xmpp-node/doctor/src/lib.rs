@@ -13,6 +13,7 @@ pub mod finding;
 pub mod fix;
 pub mod observe;
 pub mod report;
+pub mod setup;
 pub mod status;
 mod steps;
 mod trust;

@@ -1,6 +1,7 @@
 //! Findings from the status of a single node.
 
 mod acme;
+pub mod apps;
 mod backups;
 mod bridges;
 mod capacity;
@@ -41,6 +42,8 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(domains::keys(status));
     found.extend(domains::certificates(status));
     found.extend(acme::findings(status, now));
+    found.extend(apps::unshared_certificate(status));
+    found.extend(apps::refused_push(status));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
     let federation = status.federation.iter();

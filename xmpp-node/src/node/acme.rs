@@ -71,11 +71,7 @@ impl Node {
 
     /// The same with the excluded names. Guests connect through the public host name, and Jitsi's programs trust the cluster's CA.
     pub(crate) fn acme_candidates(&self, router: &Router) -> BTreeSet<String> {
-        let domains = [&self.settings.domain].into_iter();
-        let domains = domains.chain(router.domains().keys()).filter(|name| {
-            let served = self.streams.domains.get(router, name);
-            served.is_some_and(|it| it.settings.passwords || it.directory.is_some())
-        });
+        let domains = self.chat_domains(router).into_iter();
         let services = router.room_services().map(|it| &it.domain);
         let services = services.filter(|it| !erasure::is_suspended(router, it));
         let bridges = federation::settings(router).bridges.iter();
@@ -85,6 +81,17 @@ impl Node {
             .chain(bridges)
             .filter(|it| !is_of_jitsi(router, it));
         served.cloned().chain(public_hosts(router)).collect()
+    }
+
+    /// The domains at which people log in with apps.
+    pub(super) fn chat_domains<'a>(&'a self, router: &'a Router) -> BTreeSet<&'a String> {
+        let has_logins = |name: &str| {
+            let served = self.streams.domains.get(router, name);
+            served.is_some_and(|it| it.settings.passwords || it.directory.is_some())
+        };
+        let all = router.domains().keys().chain([&self.settings.domain]);
+        all.filter(|it| has_logins(it) && !is_of_jitsi(router, it))
+            .collect()
     }
 }
 

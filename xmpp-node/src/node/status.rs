@@ -2,6 +2,7 @@
 //!
 //! Length: one function for each part of the status.
 
+mod apps;
 mod capacity;
 pub(crate) mod federation;
 mod health;
@@ -305,6 +306,8 @@ impl Node {
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),
+            private_certificates: self.private_certificates(),
+            push: self.push_status(),
             acme: self.acme_status(),
             federation: self.federation_status().map(Box::new),
         }

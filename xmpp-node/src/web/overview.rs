@@ -18,7 +18,7 @@ pub(super) struct Figures {
     /// Users with at least one connected device, including anonymous users.
     online: u64,
     registered: u64,
-    own_backup: Option<Timestamp>,
+    pub(super) own_backup: Option<Timestamp>,
 }
 
 impl Figures {

@@ -54,6 +54,7 @@ pub(super) fn parts(
         (overview::part(status, figures, now))
         (first(status, &found))
         (failed(status))
+        (super::setup::part(status, figures, &platform))
         div.columns id="first" {
             div {
                 (card("general", "General", general(status)))

@@ -3,6 +3,8 @@
 use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_core::modules::archive;
+use xmpp_doctor::status::apps::refused_push;
+use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::text::store_text;
@@ -23,6 +25,9 @@ pub(super) struct Shown {
     rooms: Vec<String>,
     #[serde(skip)]
     store: Option<String>,
+    /// Why public apps get no notifications although push is on, with the fix.
+    #[serde(skip)]
+    push_gap: Option<String>,
     /// What is missing, each with its fix.
     missing: Vec<String>,
 }
@@ -50,6 +55,7 @@ impl Shown {
         };
 
         let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
+        let platform = Platform::current();
         let missing = match is_off(&chat) {
             true => vec![format!(
                 "all chat services: {}",
@@ -64,15 +70,21 @@ impl Shown {
                 if rooms.is_empty() && pending_erasures.is_empty() {
                     missing.push(format!("rooms: {}", room::serve_advice()));
                 }
+                let refused = refused_push(status).into_iter().map(|it| it.on(&platform));
+                missing.extend(refused.map(|it| format!("push: {}: {}", it.what, it.fix)));
                 missing
             }
         };
+
+        // A node older than 0.5.0 does not report on push.
+        let push_gap = status.push.as_ref().and_then(|_| setup::push(status));
         Self {
             chat,
             disabled_upload,
             limits,
             rooms,
             store: status.store.as_ref().map(store_text),
+            push_gap: push_gap.map(|it| format!("{}: {}", it.effect, it.fix.on(&platform))),
             missing,
         }
     }
@@ -90,6 +102,10 @@ impl Shown {
             || "off".to_owned(),
             |it| format!("off, stored files are kept for {}", days(it.days)),
         );
+        let push = self
+            .push_gap
+            .as_ref()
+            .map_or_else(|| "on".to_owned(), |it| format!("on, but {it}"));
         let rows = [
             (
                 "Archive",
@@ -106,7 +122,7 @@ impl Shown {
                 ),
             ),
             ("Upload", enabled.unwrap_or(disabled)),
-            ("Push", switch(self.chat.push, "on")),
+            ("Push", switch(self.chat.push, &push)),
             ("Password change", switch(self.chat.password_change, "on")),
             (
                 "Rooms",

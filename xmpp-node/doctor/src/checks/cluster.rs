@@ -12,6 +12,7 @@ use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::setup::add_host;
 use crate::status::{reached_again, reason, without_link};
 use crate::steps::{PLAN, replace_volume, rescue_pod};
 
@@ -340,8 +341,8 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
             Fix::new("choose one cluster and remove the DNS records of the others")
                 .then("to move a node to the chosen cluster, ")
                 .and(Fix::either(
-                    "run `xmpp rescue <file>` and `xmpp reset` on it, configure it again, and run \
-                     `xmpp cluster join <a member>`",
+                    "run `xmpp rescue <file>` and `xmpp reset` on it, and add it with `xmpp invite` \
+                     and `xmpp join`, or after a manual setup with `xmpp cluster join <a member>`",
                     format!(
                         "run {}, then {}; {PLAN}",
                         rescue_pod("<pod>"),
@@ -385,11 +386,7 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
                 status.name, status.votes_needed
             ))
             .mended_by(Fix::either(
-                format!(
-                    "add nodes until there are 3, 5 or 7; on each new node, run `xmpp cluster join \
-                     {}`",
-                    status.address
-                ),
+                format!("add nodes until there are 3, 5 or 7: {}", add_host(status)),
                 "set spec.replicas of XmppCluster <cluster> to 3, 5 or 7",
             )),
     )

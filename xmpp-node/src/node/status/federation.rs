@@ -28,7 +28,7 @@ const FAILED_MS: u64 = 5 * 60_000;
 pub(crate) struct PrivateIssuers(Mutex<HashMap<CertificateDer<'static>, bool>>);
 
 impl PrivateIssuers {
-    fn known(&self) -> MutexGuard<'_, HashMap<CertificateDer<'static>, bool>> {
+    pub(super) fn known(&self) -> MutexGuard<'_, HashMap<CertificateDer<'static>, bool>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -99,13 +99,15 @@ impl Node {
         Some(status)
     }
 
-    /// Checks new certificates against the system CAs, for [`FederatedName::private_ca`]. Reading those would block a status.
+    /// Checks new certificates against the system CAs, for remote servers and for clients. Reading those would block a status.
     pub(crate) async fn check_issuers(&self) {
         let names = names(&self.streams.applied.router());
         let chain = |it: FederatedName| {
             Some((self.federation.certificate(&it.name)?.cert.clone(), it.name))
         };
-        let chains: Vec<_> = names.into_iter().filter_map(chain).collect();
+        let mut chains: Vec<_> = names.into_iter().filter_map(chain).collect();
+        chains.extend(self.chains_for_clients());
+
         let is_checked = chains
             .iter()
             .filter_map(|(chain, _)| chain.first())

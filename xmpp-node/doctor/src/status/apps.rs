@@ -1,0 +1,115 @@
+//! Findings about what chat apps depend on: one certificate on all members, and push.
+
+use xmpp_node_api::status::{NodeStatus, PushObstacle, PushRefusal};
+
+use crate::code::Code;
+use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::setup::allow_push;
+use crate::steps::plugin;
+
+pub(super) fn unshared_certificate(status: &NodeStatus) -> Option<Finding> {
+    let mut all = status.private_certificates.iter();
+    let found = all.find(|it| it.per_member && !status.peers.is_empty())?;
+
+    let finding = Finding::new(
+        Code::CertificateNotShared,
+        Severity::Notice,
+        format!("domain {}", found.domain),
+        "each member presents its own certificate, so an app that does not trust the CA stops at \
+         a warning after a failover",
+    );
+    let fix = Fix::either(
+        "run `xmpp cluster share-certificate` on the member that most apps have connected to",
+        "set spec.tls of XmppCluster <cluster>",
+    );
+    Some(
+        finding
+            .seen("no shared certificate is in use")
+            .mended_by(fix),
+    )
+}
+
+/// One finding for each app server that phones cannot use.
+#[must_use]
+pub fn refused_push(status: &NodeStatus) -> Vec<Finding> {
+    let refusals = status.push.iter().flat_map(|it| &it.refusals);
+    refusals.map(|it| refused(status, it)).collect()
+}
+
+fn refused(status: &NodeStatus, refusal: &PushRefusal) -> Finding {
+    let PushRefusal {
+        domain,
+        app_server,
+        count,
+        at,
+        ..
+    } = refusal;
+    let (cause, fix) = cause_and_fix(status, refusal);
+    // Blocking a domain is a decision, not an omission.
+    let severity = match refusal.cause {
+        PushObstacle::Blocked => Severity::Notice,
+        _ => Severity::Warning,
+    };
+
+    let object = format!("app server {app_server} for {domain}");
+    let what = format!(
+        "users of {domain} get no push notifications through {app_server}, because {cause}"
+    );
+    Finding::new(Code::PushRefused, severity, object, what)
+        .seen(format!(
+            "refused {count} time(s), last at {} UTC",
+            at.shown()
+        ))
+        .mended_by(fix.then("apps register again at their next login"))
+}
+
+fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, Fix) {
+    let (domain, server) = (&refusal.domain, &refusal.app_server);
+    let is_restricted = status
+        .push
+        .iter()
+        .any(|it| it.restricted_domains.contains(domain));
+
+    match refusal.cause {
+        PushObstacle::FederationOff => ("federation is off", allow_push(status, domain)),
+        PushObstacle::NotListed if is_restricted => {
+            ("it is not on the allow list", allow_push(status, domain))
+        }
+        PushObstacle::NotListed => (
+            "the app server's address is not a plain domain",
+            Fix::either(
+                format!(
+                    "if you trust that server, run `xmpp federation set {domain} --mode list \
+                     --push --allow {server}`"
+                ),
+                format!(
+                    "if you trust that server, give {domain} the mode List with push in \
+                     spec.federation of XmppCluster <cluster>, and allow {server}"
+                ),
+            ),
+        ),
+        PushObstacle::Blocked => (
+            "that domain is blocked",
+            Fix::new("to allow it, ")
+                .and(Fix::either(
+                    "run ",
+                    "remove it from spec.federation.blocked, or run ",
+                ))
+                .and(plugin(&format!("federation unblock {server}"))),
+        ),
+        PushObstacle::NoBridge => (
+            "no bridge has that address",
+            Fix::either(
+                "add the app server with `xmpp callbridge add <name>`",
+                "add the app server to spec.bridges of XmppCluster <cluster>",
+            )
+            .then("if it is at another server, ")
+            .and(allow_push(status, domain)),
+        ),
+        PushObstacle::Other => (
+            "the settings do not allow it",
+            Fix::new("check them with ").and(plugin("federation show")),
+        ),
+    }
+}

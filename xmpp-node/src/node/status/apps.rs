@@ -1,0 +1,82 @@
+//! The status of what chat apps depend on: a trusted certificate, and push.
+
+use rustls::pki_types::CertificateDer;
+use xmpp_core::modules::push::{self, Obstacle};
+use xmpp_core::router::Level;
+use xmpp_node_api::status::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
+use xmpp_node_api::time::Timestamp;
+
+use crate::node::Node;
+use crate::security::tls::fingerprint;
+
+impl Node {
+    /// The chains that may be from a public CA, each with its domain. A CA that is limited to our
+    /// domains is private even if this host trusts it.
+    pub(super) fn chains_for_clients(&self) -> Vec<(Vec<CertificateDer<'static>>, String)> {
+        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        self.chat_domains(&router)
+            .into_iter()
+            .filter(|it| domains.limited_ca(&router, it).is_none())
+            .map(|it| {
+                (
+                    domains.presented(&router, it).key().cert.clone(),
+                    it.clone(),
+                )
+            })
+            .collect()
+    }
+
+    /// Of those chains, it has the ones that [`Self::check_issuers`] has seen.
+    pub(super) fn private_certificates(&self) -> Vec<PrivateCertificate> {
+        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        let could_share = self.settings.tls.ca_dir().is_some()
+            && router.level() >= Level::SHARED_CERTIFICATE
+            && domains.shared_certificate(&router).is_none();
+
+        let private = |domain: &String| {
+            let ca = domains.limited_ca(&router, domain);
+            let presented = domains.presented(&router, domain).key();
+            let is_unknown =
+                self.private_issuers.known().get(presented.cert.first()?) == Some(&true);
+            (ca.is_some() || is_unknown).then(|| PrivateCertificate {
+                domain: domain.clone(),
+                per_member: could_share
+                    && ca.is_some()
+                    && domains.certificate(&router, domain).is_none(),
+                ca_fingerprint: ca.map(|it| fingerprint(&it)),
+            })
+        };
+        self.chat_domains(&router)
+            .into_iter()
+            .filter_map(private)
+            .collect()
+    }
+
+    pub(super) fn push_status(&self) -> Option<PushStatus> {
+        let router = self.streams.applied.router();
+        if !push::is_on(&router) {
+            return None;
+        }
+
+        let mut restricted = self.chat_domains(&router);
+        restricted.retain(|it| !push::reaches_public_apps(&router, it));
+
+        let refused = push::refused(&router, Timestamp::now().unix_ms());
+        let refusals = refused.map(|(it, obstacle)| PushRefusal {
+            domain: it.local.clone(),
+            app_server: it.remote.clone(),
+            cause: match obstacle {
+                Obstacle::FederationOff => PushObstacle::FederationOff,
+                Obstacle::NotListed => PushObstacle::NotListed,
+                Obstacle::Blocked => PushObstacle::Blocked,
+                Obstacle::NoBridge => PushObstacle::NoBridge,
+            },
+            count: it.count,
+            at: Timestamp::from_unix_ms(it.at),
+        });
+        Some(PushStatus {
+            restricted_domains: restricted.into_iter().cloned().collect(),
+            refusals: refusals.collect(),
+        })
+    }
+}
