@@ -9,6 +9,7 @@ pub(super) mod join;
 pub(super) mod records;
 
 mod ports;
+mod push;
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -21,7 +21,7 @@ use xmpp_node_client::secret::new_secret;
 use xmpp_web::{Role, passwords};
 
 use super::records::{self, Records};
-use super::{Credentials, Host, Options, failed, invite, occupied, ports, unfinished};
+use super::{Credentials, Host, Options, failed, invite, occupied, ports, push, unfinished};
 use crate::backup::restore::begun;
 use crate::home::Home;
 use crate::home::cluster_file::Unfinished;
@@ -45,6 +45,9 @@ pub(crate) struct InitCommand {
     key_file: Option<PathBuf>,
     #[command(flatten)]
     public_certificates: acme::InitOptions,
+    /// Enable federation for push only, which phone apps such as Monal need. Opens the ports 5269 and 5270.
+    #[arg(long, conflicts_with = "for_restore")]
+    push: bool,
     /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
@@ -87,7 +90,8 @@ impl InitCommand {
         if let Some(rule) = served_domain_fault(&self.domain) {
             return Err(Failure::Usage(format!("the domain {rule}")));
         }
-        let requests = self.requests()?;
+        let mut requests = self.requests()?;
+        requests.extend(self.push.then(|| push::request(&self.domain)));
         let mut host = Host::open(home, self.host, Unfinished::Init)?;
         if host.is_member && host.file.text("xmpp", "domain") != Some(&self.domain) {
             return Err(occupied(home));
@@ -100,7 +104,9 @@ impl InitCommand {
         let made = make(&mut host, self.domain, requests).await;
         let made = made.map_err(unfinished)?;
         host.finish()?;
-        Answer::of(output, &made, || made.text(self.key_file.is_some()))
+        Answer::of(output, &made, || {
+            made.text(self.key_file.is_some(), self.push)
+        })
     }
 
     /// What the new cluster is asked for. Faults of the options are found here, before anything is changed.
@@ -239,7 +245,7 @@ async fn begin(
 }
 
 impl Made {
-    fn text(&self, has_certificate: bool) -> String {
+    fn text(&self, has_certificate: bool, has_push: bool) -> String {
         let (node, domain) = (&self.node, &self.domain);
         let mut text = match self.cluster {
             Some(_) => format!(
@@ -276,7 +282,8 @@ impl Made {
         if let Some(it) = &self.cluster {
             let _ = write!(
                 text,
-                "\n{}\n{}",
+                "\n{}\n\n{}\n{}",
+                push::advice(has_push),
                 invite::text(&it.invitation),
                 it.records.text()
             );
