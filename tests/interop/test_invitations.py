@@ -90,6 +90,8 @@ def test_every_member_can_invite_when_the_first_host_is_lost(site: Site) -> None
         assert [f"_xmpps-client._tcp.{DOMAIN}.", "3600", "IN", "SRV", "10", "50", str(5221 + site.offset), f"xmpp{n}.{DOMAIN}."] in words
         site.shown(n, 5443, made["ca_file"], f"chat.{DOMAIN}")
         assert (site.home(n) / "state/web-passwords").read_text() == (site.home(1) / "state/web-passwords").read_text()
+    shared = site.shown(1, 5221, made["ca_file"])
+    wait_until(lambda: {site.shown(n, port, made["ca_file"]) for n in (1, 2, 3) for port in (5221, 5443)} == {shared}, "all show one certificate")
     assert len({site.files(n)["internal-node.key"] for n in (1, 2, 3)}) == 3
     assert {path.stat().st_mode & 0o777 for path in site.home(2).glob("*.key")} == {0o600}
     assert site.do(3, "chat", "show")["missing"] == []
@@ -112,7 +114,7 @@ def test_every_member_can_invite_when_the_first_host_is_lost(site: Site) -> None
     printed.write_text(site.run(3, "invite").stdout)
     assert site.do(4, "join", "--invitation-file", printed, "--name", "xmpp1")["voters"] == 3
     assert "127.0.31.1" not in str(site.do(4, "cluster", "dns"))
-    site.shown(4, 5221, site.home(2) / "domain-ca.crt")
+    wait_until(lambda: site.shown(4, 5221, site.home(2) / "domain-ca.crt") == shared, "the certificate outlives its host")
 
 
 def test_what_cannot_work_is_explained_and_changes_nothing(site: Site) -> None:
@@ -229,7 +231,7 @@ def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> 
         file.write_bytes(expiring(file.read_bytes(), file.with_name("domain-ca.key").read_bytes(), seconds))
 
     def is_fresh() -> bool:
-        return site.shown(1, 5221, made["ca_file"]).not_valid_after_utc > datetime.now(UTC) + timedelta(days=360)
+        return all(site.shown(1, port, made["ca_file"]).not_valid_after_utc > datetime.now(UTC) + timedelta(days=360) for port in (5221, 5223))
 
     site.do(1, "disable")
     expire(-60)
@@ -255,6 +257,31 @@ def test_a_node_renews_its_own_certificate_and_takes_another_one(site: Site) -> 
     site.do(1, "disable")
     site.do(1, "enable")
     site.shown(1, 5223, other.certificate)
+    site.shown(1, 5221, other.certificate)
+    assert "xmpp domain set" in site.refused(1, "cluster", "share-certificate")
+
+
+def test_the_leader_renews_the_shared_certificate_for_all_members(site: Site) -> None:
+    ca = site.do(1, "init", DOMAIN, "--for-restore")["ca_file"]
+    site.do(1, "cluster", "initialize")
+    site.do(2, "join", site.do(1, "invite")["invitation"])
+
+    # Nobody can renew the certificate while the CA's key is unusable.
+    keys = [site.home(n) / "domain-ca.key" for n in (1, 2)]
+    key, file = keys[0].read_bytes(), site.home(2) / "domain-node.crt"
+    for path in keys:
+        path.write_bytes(b"")
+    file.write_bytes(expiring(file.read_bytes(), key, 3600))
+    old = x509.load_pem_x509_certificate(file.read_bytes())
+    site.do(2, "cluster", "share-certificate")
+    wait_until(lambda: site.shown(1, 5221, ca) == old, "the certificate that is due is shared")
+
+    for path in keys:
+        path.write_bytes(key)
+    wait_until(lambda: old != site.shown(1, 5221, ca) == site.shown(2, 5221, ca), "both show the next one", 3 * CEILING)
+    new = site.shown(1, 5221, ca)
+    assert new.public_key() == old.public_key()
+    assert new.not_valid_after_utc > datetime.now(UTC) + timedelta(days=360)
 
 
 def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site) -> None:
@@ -263,6 +290,7 @@ def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site
     key, backup = site.directory / "backup.key", site.directory / "xmpp.backup"
     recipient = site.do(1, "backup", "key", key)["recipient"]
     assert site.do(1, "backup", backup, "--recipient", recipient)["ca_fingerprint"] == made["ca_fingerprint"]
+    shared = site.shown(1, 5221, made["ca_file"])
     site.do(1, "disable")
     site.do(2, "init", DOMAIN, "--for-restore")
     said = site.run(2, "restore", backup, "--identity", key).stdout
@@ -273,6 +301,7 @@ def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site
     for n in (2, 3):
         for port in (5221, 5223, 5443):
             site.shown(n, port, made["ca_file"])
+        assert site.shown(n, 5221, made["ca_file"]) == shared
         assert site.files(n)["internal-ca.crt"] != site.files(1)["internal-ca.crt"]
 
     fresh = site.do(4, "init", DOMAIN, "--for-restore")
@@ -280,6 +309,9 @@ def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site
     assert site.do(4, "restore", backup, "--identity", key, "--new-ca")["ca"] == "declined"
     assert site.files(4)["domain-ca.crt"] == before
     site.shown(4, 5221, fresh["ca_file"])
+    assert site.do(4, "status")["private_certificates"][0]["per_member"]
+    site.do(4, "cluster", "share-certificate")
+    wait_until(lambda: not site.do(4, "status")["private_certificates"][0]["per_member"], "the new certificate is shared")
 
 
 def test_a_backup_takes_a_ca_that_the_node_lacks_and_a_restore_warns_without_one(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:

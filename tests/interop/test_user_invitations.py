@@ -57,6 +57,8 @@ async def test_a_token_works_once_when_three_nodes_race(cluster: Cluster) -> Non
     streams = [await presented(node, token) for node in cluster.nodes]
     for name, password, condition in [("taken", "x", "conflict"), ("a b", "x", "not-acceptable"), ("eve", "", "not-acceptable")]:
         assert await register(streams[1], name, password) == condition
+    assert await register(streams[1], "eve", "1234567") == "not-acceptable"
+    assert await register(streams[1], "Admin") == "conflict"
     outcomes = await asyncio.gather(*(register(it, f"racer{at}", "my own choice") for at, it in enumerate(streams)))
     assert sorted(outcomes) == ["item-not-found", "item-not-found", "result"]
     winner = outcomes.index("result")
