@@ -97,6 +97,9 @@ pub(crate) trait Module: Copy {
     /// A message was queued for a user, or broadcast in a room.
     fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {}
 
+    /// The message of a session was queued for a user, a bridge or another server, and archived for its sender.
+    fn message_sent(cx: &mut Effects<'_>, message: &RoutedStanza) {}
+
     /// The `stanza-id` for a client's copy of the current message, if not the default one. `sent` is whether its user is the sender.
     fn copy_id(cx: &Effects<'_>, to: SessionId, message: &RoutedStanza, sent: bool) -> Option<Xml> {
         None

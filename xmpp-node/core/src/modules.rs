@@ -51,6 +51,7 @@ modules! {
     acme::Acme(Command),
     shared_certificate::SharedCertificate(Command),
     federation::Federation(Command),
+    events::Events(Command),
     sizing::Sizing,
     shares::Shares,
     offload::Offload,

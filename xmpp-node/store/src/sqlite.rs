@@ -284,6 +284,7 @@ const fn content_key(content: Content) -> i64 {
         Content::Messages => 0,
         Content::Items => 1,
         Content::Files => 2,
+        Content::Events => 3,
     };
     code << NUMBER_BITS
 }
@@ -294,10 +295,15 @@ const fn key(collection: Collection) -> i64 {
 
 fn collection_of(key: i64) -> Result<Collection, Error> {
     let number = key & ((1 << NUMBER_BITS) - 1);
-    let content = [Content::Messages, Content::Items, Content::Files]
-        .into_iter()
-        .find(|it| content_key(*it) == key - number)
-        .ok_or_else(|| Error::Damaged(format!("{key} is not a valid collection")))?;
+    let content = [
+        Content::Messages,
+        Content::Items,
+        Content::Files,
+        Content::Events,
+    ]
+    .into_iter()
+    .find(|it| content_key(*it) == key - number)
+    .ok_or_else(|| Error::Damaged(format!("{key} is not a valid collection")))?;
     Ok(Collection {
         content,
         number: number.cast_unsigned(),

@@ -29,6 +29,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     many_rows_are_hidden_at_once_and_purged_in_steps(&*new());
     an_id_of_any_time_names_the_last_visible_row_with_its_tag(&*new());
     collections_are_listed_unless_they_are_erased(&*new());
+    updates::events_are_stored_and_expire_apart_from_messages(&*new());
     updates::an_erasure_replaces_the_previous_one_of_its_row(&*new(), &*new());
     updates::a_replaced_row_keeps_its_place_also_in_a_copy(&*new(), &*new());
     archives::both_forms_of_sigma_match_in_the_index(&*new());

@@ -37,6 +37,10 @@ pub(crate) enum Event<'a> {
     SubscriptionRequested(BareJid<'a>),
     /// This client has published that its user has read the conversation with this JID (XEP-0490).
     Displayed(SessionId, &'a str),
+    /// A user was added in any way. Guests are not announced.
+    UserCreated(BareJid<'a>),
+    /// A user or guest is about to be removed.
+    UserRemoving(BareJid<'a>),
     /// A directory has added a user.
     Provisioned(BareJid<'a>),
     /// The lists of this user may name renamed users by their old JIDs.
@@ -80,6 +84,8 @@ pub(crate) enum Event<'a> {
     Deferred(&'a Lookup, u64, &'a Page),
     /// A store has answered a lookup that has a [purpose](Lookup::purpose).
     Loaded(&'a Lookup, &'a Answer),
+    /// A recovery or a restore begins, so others may have seen a later state than this one.
+    Rewound,
     /// The state was restored from a backup, so it lacks all later changes.
     Restored,
     /// The cluster has got a store.
@@ -157,6 +163,8 @@ pub(crate) enum Fact<'a> {
     StoresMessages(BareJid<'a>),
     /// This room has stored messages.
     HasMessages(BareJid<'a>),
+    /// The application with this name may learn what happens at this domain.
+    Manages(&'a str, &'a str),
     /// The rooms at this domain serve conferences.
     Conferences(&'a str),
     /// The capabilities of clients are in use.

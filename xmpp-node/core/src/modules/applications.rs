@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::accounts::local_accounts::{self, Mark};
 use super::accounts::{self, registered};
+use super::events;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, Stored};
+use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
 
 /// The maximum number of applications.
@@ -73,6 +74,8 @@ pub enum Command {
     Put {
         /// The application, with the version that it has at present.
         application: Box<Application>,
+        /// Its events and its webhook.
+        events: Option<events::Settings>,
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
         /// The maximum number of users.
@@ -189,9 +192,10 @@ impl Module for Applications {
         match command {
             Command::Put {
                 application,
+                events,
                 adopts_user,
                 most_users,
-            } => put(cx, *application, adopts_user, most_users),
+            } => put(cx, *application, events, adopts_user, most_users),
             Command::Remove(name) => {
                 get(cx, &name).ok_or(ConfigureError::Unknown)?;
                 remove(cx, &name);
@@ -220,16 +224,6 @@ impl Module for Applications {
         })
     }
 
-    #[inline]
-    fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        let Fact::Unattended(user) = fact else {
-            return false;
-        };
-
-        let mut users = all(router).filter_map(|it| it.user.as_ref());
-        users.any(|it| it.as_str() == user.as_str()) && has_no_login(router, user)
-    }
-
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
         replace_user(cx, user, None);
     }
@@ -248,6 +242,7 @@ impl Module for Applications {
 fn put(
     cx: &mut Effects<'_>,
     new: Application,
+    events: Option<events::Settings>,
     adopts_user: bool,
     most_users: u32,
 ) -> Result<(), ConfigureError> {
@@ -269,6 +264,7 @@ fn put(
     }
 
     if get(cx, &new.name) != Some(&new) {
+        events::put(cx, &new.name, events)?;
         save(cx, new);
     }
     Ok(())
@@ -319,6 +315,7 @@ fn remove(cx: &mut Effects<'_>, name: &str) {
     cx.change_state(THIS, |table| table.by_name.remove(name));
     // Only switching events on can fail.
     let _ = events::put(cx, name, None);
+    cx.emit(Event::ApplicationChanged(name));
 }
 
 fn replace_user(cx: &mut Effects<'_>, old: BareJid<'_>, new: Option<BareJid<'_>>) {

@@ -27,7 +27,7 @@ mod preferences;
 mod query;
 mod rename;
 mod results;
-mod rules;
+pub(super) mod rules;
 pub(super) mod transfer;
 
 use serde::{Deserialize, Serialize};

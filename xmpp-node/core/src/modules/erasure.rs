@@ -272,7 +272,9 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
             });
         }
         Target::Domain(_) => false,
-        Target::Retention(content, days) => *content != Content::Items && *days > 0,
+        Target::Retention(content, days) => {
+            matches!(content, Content::Messages | Content::Files) && *days > 0
+        }
     };
     exists.then_some(0).ok_or(ConfigureError::Unknown)
 }

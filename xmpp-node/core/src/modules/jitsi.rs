@@ -47,6 +47,7 @@ mod speakers;
 mod state;
 
 pub use self::overview::{Brewer, Member, Overview, brewers, conferences, site};
+pub(super) use self::overview::{is_internal, programs};
 use self::site::Service;
 pub use self::site::{Command, Features, Site};
 use self::state::{Conference, Conferences, Participant};

@@ -27,7 +27,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::content::is_notable;
 use self::extensions::Extensions;
+pub(super) use self::recipients::reaches_absent_members;
 pub use self::refusals::{Obstacle, Refusal, reaches_public_apps, refused};
 use self::registration::Registration;
 use crate::error::StanzaCondition;

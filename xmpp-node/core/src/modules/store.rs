@@ -25,8 +25,8 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
-    append, claim, has_space_for_file, is_on, last_row, look_up, new_collection, replace, reply,
-    row_id, secret, within_quota,
+    append, append_if_spare, claim, has_space_for_file, is_on, last_row, look_up, new_collection,
+    replace, reply, row_id, secret, within_quota,
 };
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};

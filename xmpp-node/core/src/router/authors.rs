@@ -106,12 +106,18 @@ impl Effects<'_> {
         }
 
         let cause = std::mem::replace(&mut self.context.cause, outer);
-        bounce.map_or(Ok(cause.archived), Err)
+        bounce.map_or(Ok(cause.archived[0]), Err)
     }
 
     /// Notes that an archive has got the current message.
     pub(crate) fn note_archived(&mut self, id: MessageId) {
-        self.context.cause.archived.get_or_insert(id);
+        let places = &mut self.context.cause.archived;
+        places[usize::from(places[0].is_some())] = Some(id);
+    }
+
+    /// The places of the current message in the archives of its sender and its recipient.
+    pub(crate) fn archived(&self) -> impl Iterator<Item = MessageId> {
+        self.context.cause.archived.into_iter().flatten()
     }
 
     fn bounce_of(&self, outcome: &Outcome) -> Option<Bounce> {

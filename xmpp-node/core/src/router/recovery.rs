@@ -29,9 +29,12 @@ impl Router {
         index: u64,
         stamp: u64,
     ) {
-        self.end_streams(led, index, stamp);
+        // Ending the streams can append records and events, which need unused numbers.
         let mut context = Context::new(index, stamp, Vec::new());
         store::leap(&mut self.effects(&mut context));
+        self.emit(Event::Rewound, &mut context);
+
+        self.end_streams(led, index, stamp);
         erasure::restart(&mut self.effects(&mut context));
         let known = std::mem::take(&mut self.nodes).into_keys();
         for node in known.chain(members).filter(|node| *node != keeper) {
@@ -58,6 +61,7 @@ impl Router {
     /// [`Level::RESTORED_IDS`] has a place for such ids, so the level rises to that if anything waits.
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
         let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
+        self.emit(Event::Rewound, &mut Context::new(index, stamp, Vec::new()));
         self.end_streams(false, index, stamp);
         erasure::restart(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         self.emit(Event::Restored, &mut Context::new(index, stamp, Vec::new()));

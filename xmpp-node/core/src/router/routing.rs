@@ -22,7 +22,7 @@
 
 use super::bridges::shared::conversation::Request;
 use super::checksum::checksum_numbers;
-use super::dispatch::first;
+use super::dispatch::{each, first};
 use super::entry::packing::Packed;
 use super::quota::fits;
 use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, SessionKind};
@@ -53,6 +53,9 @@ impl Router {
                 .unwrap_or(Outcome::Error(condition)),
             None => self.decide(&envelope, context),
         };
+        if stanza.kind == Kind::Message && matches!(outcome, Outcome::Queued) {
+            each!(self, M => M::message_sent(&mut self.effects(context), &stanza));
+        }
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;
     }

@@ -125,8 +125,8 @@ pub(super) struct Cause {
     party: OnceCell<Party>,
     pub(super) shortage: Cell<Option<Shortage>>,
     has_row: bool,
-    /// The first archive that has got it.
-    pub(super) archived: Option<MessageId>,
+    /// The archives that have got it, in order.
+    pub(super) archived: [Option<MessageId>; 2],
 }
 
 impl Cause {

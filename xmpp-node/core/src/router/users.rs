@@ -346,6 +346,7 @@ impl Router {
         }
         self.users.insert(name, User::new(credentials, context));
         incarnation::begin(&mut self.effects(context), name, before);
+        self.emit(Event::UserCreated(name), context);
         Ok(())
     }
 
@@ -364,10 +365,14 @@ impl Router {
     /// Removes a user, if it exists.
     #[allow(clippy::unit_arg, reason = "some modules keep no data per user")]
     fn remove_user(&mut self, jid: BareJid<'_>, context: &mut Context) -> Option<()> {
+        self.users.get(jid)?;
+
         // Modules need the user's state to announce that its clients go.
         for session in self.sessions_of(jid) {
             self.emit(Event::Unavailable(session, None), context);
         }
+        self.emit(Event::UserRemoving(jid), context);
+
         let mut user = self.users.remove(jid)?;
         self.removed_generation = self.removed_generation.max(user.generation());
         each_module!(M => self.discharge_user::<M>(jid, &user));

@@ -145,7 +145,12 @@ pub(super) fn within(Range { after, through }: Range) -> String {
 
 pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {
     let content: i16 = row.try_get("content")?;
-    let all = [Content::Messages, Content::Items, Content::Files];
+    let all = [
+        Content::Messages,
+        Content::Items,
+        Content::Files,
+        Content::Events,
+    ];
     let content = all.into_iter().find(|it| *it as i16 == content);
     Ok(Collection {
         content: content.ok_or_else(|| damaged("content"))?,

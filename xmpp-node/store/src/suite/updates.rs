@@ -1,6 +1,6 @@
 //! Rows that are replaced, or erased and added again with the same id.
 
-use xmpp_core::modules::store::{Change, Query, RowId};
+use xmpp_core::modules::store::{Change, Collection, Content, Data, Query, Row, RowId};
 
 use super::{append, collection, index, put, replace};
 use crate::Database;
@@ -70,4 +70,34 @@ pub(super) fn a_replaced_row_keeps_its_place_also_in_a_copy(
             assert_eq!(tags(vec![id(after)], "text"), Vec::from_iter(4..120));
         }
     }
+}
+
+pub(super) fn events_are_stored_and_expire_apart_from_messages(database: &dyn Database) {
+    let events = Collection {
+        content: Content::Events,
+        number: 4,
+    };
+    let row = |time| Row {
+        id: RowId {
+            time,
+            tag: u64::MAX - 9 + time,
+        },
+        peer: String::new(),
+        data: Data::copied(&[0, 0xff]),
+    };
+
+    let rows = [5, 7].map(|time| Change::Put(events, row(time)));
+    let others = [put(3, 5, 1, "text"), Change::Expire(Content::Events, 6)];
+    append(database, rows.into_iter().chain(others));
+
+    let read = |of| {
+        database
+            .query(&Query::of(of))
+            .expect("read")
+            .expect("a page")
+            .rows
+    };
+    assert_eq!(read(events), [row(7)]);
+    assert_eq!(read(collection(3)).len(), 1);
+    assert!(database.collections().expect("listed").contains(&events));
 }

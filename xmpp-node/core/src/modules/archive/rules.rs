@@ -19,7 +19,7 @@ const CONTENT: [&str; 10] = [
 ];
 
 /// Whether a message belongs into the archive of a user.
-pub(super) fn is_personal(message: &RoutedStanza) -> bool {
+pub(in crate::modules) fn is_personal(message: &RoutedStanza) -> bool {
     !matches!(
         message.stanza_type().as_deref(),
         Some("groupchat" | "headline" | "error")
@@ -27,7 +27,7 @@ pub(super) fn is_personal(message: &RoutedStanza) -> bool {
 }
 
 /// Whether the content of a message is worth keeping, and its sender allows that.
-pub(super) fn is_conversation(message: &RoutedStanza) -> bool {
+pub(in crate::modules) fn is_conversation(message: &RoutedStanza) -> bool {
     let mut is_content = false;
     for child in message.children() {
         is_content |= match (child.namespace(), child.name) {

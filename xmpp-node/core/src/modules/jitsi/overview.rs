@@ -1,9 +1,10 @@
 //! What administrators see of Jitsi.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Site, THIS, breakout};
 use crate::jid::{BareJid, Jid};
+use crate::module::Fact;
 use crate::modules::muc::{self, Affiliation, Occupant};
 use crate::router::Router;
 
@@ -142,4 +143,19 @@ pub fn brewers<'a>(router: &'a Router, site: &'a Site) -> impl Iterator<Item = B
                 })
             })
     })
+}
+
+/// Whether a room is a lobby, a brewery or a health check.
+pub(in crate::modules) fn is_internal(router: &Router, room: BareJid<'_>) -> bool {
+    router.holds(Fact::Conferences(room.domain()))
+        && site(router).is_some_and(|it| !it.is_conference(router, room))
+}
+
+/// The bare JIDs of Jitsi's programs.
+pub(in crate::modules) fn programs(router: &Router) -> BTreeSet<&str> {
+    site(router)
+        .into_iter()
+        .flat_map(|it| it.accounts.iter().chain([&it.focus]))
+        .map(String::as_str)
+        .collect()
 }

@@ -248,7 +248,11 @@ pub(super) fn follow(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, event
             metadata::follow_presence(cx, site, room, nick);
             return moderation::follow_promotion(cx, site, room, nick);
         }
-        RoomEvent::Configured { .. } | RoomEvent::Changed(_) => return,
+        RoomEvent::Created
+        | RoomEvent::ClientLeft { .. }
+        | RoomEvent::Ending
+        | RoomEvent::Configured { .. }
+        | RoomEvent::Changed(_) => return,
         RoomEvent::Left {
             nick,
             occupant,

@@ -10,7 +10,7 @@ use super::broadcast::{
     Notice, broadcast_notice, broadcast_presence, occupant_id, sees_own_address, send_final_to_all,
 };
 use super::deferred_leaves::{DeferredLeave, defer, must_defer};
-use super::extension::{RoomEvent, emit};
+use super::extension::{RoomEvent, emit, emit_left};
 use super::messages::is_forged;
 use super::owner::destroy_room;
 use super::shared_nicks::take_client;
@@ -228,6 +228,7 @@ fn take_occupants(
         }
         let stays = client.is_some();
         let occupant = client.or_else(|| take_occupant(cx, room, &departure.nick))?;
+        emit_left(cx, room, &departure.nick, &occupant);
         for address in occupant.addresses() {
             stored_history::leave(cx, room, address);
         }

@@ -52,6 +52,12 @@ pub(in crate::modules) struct Admission {
 /// What has happened in a room.
 #[derive(Clone, Copy)]
 pub(crate) enum RoomEvent<'a> {
+    /// The room was created, and is still empty.
+    Created,
+    /// A client is no longer in the room, for any reason. The others have not been told yet.
+    ClientLeft { nick: &'a str, client: &'a Jid },
+    /// The room is empty, and about to end.
+    Ending,
     /// The occupant of this nick has entered, and was sent the subject.
     Joined(&'a str),
     /// Its presence or its role has changed.
@@ -64,12 +70,19 @@ pub(crate) enum RoomEvent<'a> {
     },
     /// The room has new settings, by the occupant of this nick or by nobody's. If it has become members-only, strangers are removed next.
     Configured { actor: &'a str },
-    /// The room does not exist any more. No event tells of the occupants that it had.
+    /// The room does not exist any more. Its last occupants cause no [`Self::Left`].
     Ended,
 }
 
 pub(super) fn emit(cx: &mut Effects<'_>, room: BareJid<'_>, event: RoomEvent<'_>) {
     cx.emit(Event::Room(room, event));
+}
+
+/// Announces that all clients of an occupant were taken out of a room.
+pub(super) fn emit_left(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, occupant: &Occupant) {
+    for client in occupant.addresses() {
+        emit(cx, room, RoomEvent::ClientLeft { nick, client });
+    }
 }
 
 /// The rooms in which a real JID is, each with its nick there.

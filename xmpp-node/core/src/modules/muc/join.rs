@@ -12,7 +12,7 @@ use super::broadcast::{
 };
 use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
-use super::extension::{RoomEvent, Traits, affiliate, emit};
+use super::extension::{RoomEvent, Traits, affiliate, emit, emit_left};
 use super::guards::{admitted_as, has_guards, is_banned};
 use super::history::{HistoryEntry, Wanted};
 use super::presence::{introduction, presence_in_room};
@@ -265,6 +265,7 @@ pub(super) fn put_new_room(
     destroyed_rooms::remove(cx, name);
     shares::set_creator(cx, name, creator);
     extras::set_archived(cx, name, is_archived);
+    emit(cx, name, RoomEvent::Created);
 }
 
 /// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.
@@ -301,6 +302,7 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     let Some(old) = take_occupant(cx, room, nick) else {
         return;
     };
+    emit_left(cx, room, nick, &old);
     for address in old.addresses() {
         stored_history::leave(cx, room, address);
     }

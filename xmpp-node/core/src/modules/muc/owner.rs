@@ -3,7 +3,7 @@
 use super::admin::{Change, change_affiliation};
 use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::departures::{end_if_empty, remove_full, take_occupant};
-use super::extension::{RoomEvent, emit};
+use super::extension::{RoomEvent, emit, emit_left};
 use super::guards::{guard_changes, has_guards};
 use super::privacy::{Submission, protect_new_room};
 use super::rights::Review;
@@ -258,6 +258,7 @@ pub(super) fn empty_room(
         let Some(occupant) = take_occupant(cx, name, &nick) else {
             continue;
         };
+        emit_left(cx, name, &nick, &occupant);
         let from = format!("{address}/{nick}");
         let attributes = [("from", from.as_str()), ("type", "unavailable")];
         let presence = RoutedStanza::made(Kind::Presence, &attributes, "");
@@ -282,6 +283,7 @@ pub(super) fn end_room(
         return;
     }
     empty_room(cx, name, destroy, codes);
+    emit(cx, name, RoomEvent::Ending);
     let children = cx.state(THIS).children(name);
     // The next room of this name must not learn of them.
     cx.change_state(THIS, |rooms| rooms.forget_departures(name));

@@ -24,6 +24,11 @@ pub(super) struct Call {
     pub(super) media: Option<Vec<&'static str>>,
 }
 
+/// Whether a message is worth a notification.
+pub(in crate::modules) fn is_notable(message: &RoutedStanza) -> bool {
+    Content::read(message).is_some()
+}
+
 impl Content {
     /// `None` for errors, chat states, markers, receipts and the like.
     pub(super) fn read(message: &RoutedStanza) -> Option<Self> {

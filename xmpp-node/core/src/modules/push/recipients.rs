@@ -135,7 +135,7 @@ fn in_room(
 }
 
 /// Whether the room is a private group, and membership is enough to read this message later.
-fn reaches_absent_members(room: &Room, stanza: &RoutedStanza) -> bool {
+pub(in crate::modules) fn reaches_absent_members(room: &Room, stanza: &RoutedStanza) -> bool {
     let hints = ["no-store", "no-permanent-store"];
     room.settings.members_only
         && room.settings.persistent

@@ -124,7 +124,7 @@ pub(in crate::modules) fn within_quota(
 
 /// Appends a record, and charges the sender for a row. Rows need a [`claim`]; erasures are always taken.
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
-    let (now, number) = (cx.now(), journal(cx).last + 1);
+    let number = journal(cx).last + 1;
     let record = Record { number, change };
     if cx.sender().is_some() && matches!(record.change, Change::Put(..) | Change::Replace(..)) {
         cx.note_row();
@@ -135,8 +135,27 @@ pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
             cx.change_usage(|it| it.journal.add(number, payer, "", record.size()));
         }
     }
+    push(cx, record);
+}
+
+/// Appends a record for which nobody is charged, unless stanzas may need the space: a healthy
+/// cluster uses up to half of the journal. Returns the bytes that it has taken.
+pub(in crate::modules) fn append_if_spare(cx: &mut Effects<'_>, change: Change) -> u64 {
+    let number = journal(cx).last + 1;
+    let record = Record { number, change };
+    let (Budget { used, limit }, bytes) = (budget(cx), record.size());
+    if used + bytes > limit / 4 * 3 {
+        return 0;
+    }
+
+    push(cx, record);
+    bytes
+}
+
+fn push(cx: &mut Effects<'_>, record: Record) {
+    let now = cx.now();
     cx.change_state(THIS, |it| {
-        it.last = number;
+        it.last = record.number;
         if let Change::Put(_, row) = &record.change {
             // The times of a busy room run ahead, and must not take those of others with them.
             it.time = it.time.max(row.id.time.min(now));

@@ -50,6 +50,8 @@ pub enum Content {
     Items,
     /// Parts of uploaded files.
     Files,
+    /// The events of an application. It needs [`EVENTS`](crate::router::Level::EVENTS).
+    Events,
 }
 
 /// The rows of one content that one user or room has. They are ordered by the time of their ids, then by the numbers of their records.

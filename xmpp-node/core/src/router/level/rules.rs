@@ -323,6 +323,8 @@ impl Level {
     pub const CONFUSABLE_NAMES: Self = V0_5;
     /// Applications and administrators send messages without a session.
     pub const SESSIONLESS_AUTHORS: Self = V0_5;
+    /// Applications get events, which the store keeps.
+    pub const EVENTS: Self = V0_5;
     /// A client can probe the presence of a contact.
     pub const CLIENT_PROBES: Self = V0_5;
     /// A change of another user's roster gets `forbidden`.

@@ -48,7 +48,6 @@ const ALLOWED: &[(&str, &str)] = &[
         "muc",
         "blocking carbons disco erasure federation incarnation offload presence store",
     ),
-    ("applications", "accounts muc"),
     ("jitsi", "disco federation muc"),
     ("push", "accounts blocking federation muc presence"),
     ("sleep", "presence push roster"),
@@ -57,6 +56,11 @@ const ALLOWED: &[(&str, &str)] = &[
         "pep",
         "blocking caps disco erasure federation muc offload presence private_xml roster store",
     ),
+    (
+        "events",
+        "accounts archive blocking erasure jitsi muc push store",
+    ),
+    ("applications", "accounts events muc"),
     ("upload", "disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (

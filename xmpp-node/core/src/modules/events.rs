@@ -1,0 +1,150 @@
+//! The events of applications. The log entry that causes an event also writes it to the store, so
+//! all members agree on the order.
+//!
+//! An event holds no text, only the place of its message in an archive. Retraction and erasure
+//! therefore cover it. No stanza is refused for an event: if there is no space, the event's number
+//! is skipped, and readers see a gap.
+//!
+//! | File | Subject |
+//! |---|---|
+//! | `entry` | what an event consists of |
+//! | `feed` | the numbers, quota and retention of one application's events |
+//! | `webhook` | the settings and the progress of a webhook |
+//! | `reader` | pages and gaps |
+//! | `messages`, `missed`, `users`, `rooms` | the causes of events |
+//!
+//! Bounds: [`MAX_FEEDS`] applications have events. The budget of `muc` bounds the times of joins.
+
+mod entry;
+mod feed;
+mod messages;
+mod missed;
+mod reader;
+mod rooms;
+mod users;
+mod webhook;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::entry::{Archived, Entry, Kind, MessageInfo, OccupantInfo, RoomInfo, Subject};
+pub(super) use self::feed::put;
+pub use self::feed::{Feed, MAX_FEEDS, Settings};
+pub use self::reader::{Batch, Reader};
+pub use self::webhook::{Command, Delivery, Format, Report, Webhook};
+use super::store::Owners;
+use crate::jid::BareJid;
+use crate::module::{Event, Message, Module, Stored};
+use crate::router::{
+    ConfigureError, Digest, Effects, LargeMap, Level, Router, checksum, checksum_numbers,
+};
+use crate::stanza::RoutedStanza;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Events(());
+
+const THIS: Events = Events(());
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct State {
+    /// By application.
+    feeds: BTreeMap<String, Feed>,
+    /// When old events expire next.
+    expiry: u64,
+    /// When each client has joined a room, by the room, a space and the client's JID.
+    joins: LargeMap<String, u64>,
+    unconfirmed: missed::Unconfirmed,
+}
+
+/// The feeds by application, including those that are switched off and have not expired.
+#[must_use]
+pub fn feeds(router: &Router) -> &BTreeMap<String, Feed> {
+    &router.state(THIS).feeds
+}
+
+impl Module for Events {
+    const SINCE: Level = Level::EVENTS;
+
+    type State = State;
+    type User = ();
+    type Session = ();
+    type Command = Command;
+
+    #[inline]
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if feeds(cx).is_empty() {
+            return;
+        }
+
+        match event {
+            Event::UserCreated(user) => users::created(cx, user),
+            Event::UserRemoving(user) => users::removing(cx, user),
+            Event::Erasure(target, step) => users::follow_erasure(cx, target, step),
+            Event::Bound(session) => users::follow_session(cx, Kind::UserOnline, session),
+            Event::Unavailable(session, None) => {
+                missed::session_ends(cx, session);
+                users::follow_session(cx, Kind::UserOffline, session);
+            }
+            Event::Room(room, event) => rooms::follow(cx, room, event),
+            Event::Posted(_, message) => messages::sent(cx, message),
+            Event::Rewound => feed::leap(cx),
+            Event::Tick => {
+                missed::review(cx);
+                feed::expire(cx);
+            }
+            _ => {}
+        }
+    }
+
+    #[inline]
+    fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {
+        if !feeds(cx).is_empty() {
+            messages::delivered(cx, message);
+        }
+    }
+
+    #[inline]
+    fn message_sent(cx: &mut Effects<'_>, message: &RoutedStanza) {
+        if !feeds(cx).is_empty() {
+            messages::sent(cx, message);
+        }
+    }
+
+    fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
+        users::renamed(cx, old, new);
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        webhook::execute(cx, command)
+    }
+
+    fn collections(router: &Router, owners: &mut Owners) {
+        let all = feeds(router).values();
+        owners.numbers.extend(all.map(|it| it.collection.number));
+    }
+
+    fn deadline(state: &State) -> Option<u64> {
+        let review = || state.unconfirmed.deadline().unwrap_or(u64::MAX);
+        (!state.feeds.is_empty()).then(|| state.expiry.min(review()))
+    }
+
+    fn digest_configuration(state: &State, digest: &mut Digest) {
+        let all = state.feeds.values().filter_map(|it| it.settings.as_ref());
+        all.for_each(|settings| digest.add(settings));
+    }
+}
+
+impl Stored for State {
+    fn size(&self) -> u64 {
+        0
+    }
+
+    fn checksum(&self) -> u64 {
+        let feeds = self.feeds.iter();
+        let feeds = feeds.map(|(name, it)| checksum_numbers([checksum(name), it.checksum()]));
+        let others = [self.joins.checksum(), self.unconfirmed.checksum()];
+
+        feeds.chain(others).fold(self.expiry, u64::wrapping_add)
+    }
+}

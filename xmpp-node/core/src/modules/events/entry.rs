@@ -1,0 +1,146 @@
+//! An event as the store has it. Rows are never converted, so these types only gain variants.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::jid::Jid;
+use crate::modules::store::{Collection, Data, Row, RowId};
+
+/// An event without its ID.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// What has happened.
+    pub kind: Kind,
+    /// The domain that entitles an application to the event.
+    pub domain: String,
+    /// To what it has happened.
+    pub subject: Subject,
+}
+
+/// The type of an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see docs/reference/events.md")]
+pub enum Kind {
+    MessageCreated,
+    MessageMissed,
+    UserCreated,
+    UserRemoved,
+    UserOnline,
+    UserOffline,
+    RoomCreated,
+    RoomEnded,
+    RoomJoined,
+    RoomLeft,
+}
+
+/// What an event is about.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// A message, and the users who have missed it.
+    Message(MessageInfo, Vec<Jid>),
+    /// A user, and its other JID if it was renamed.
+    User(Jid, Option<Jid>),
+    /// A room.
+    Room(RoomInfo),
+    /// A client in a room.
+    Occupant(RoomInfo, OccupantInfo),
+}
+
+/// A message without its content.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageInfo {
+    /// The bare JID of the author, or of the room that has passed on a private message.
+    pub from: Jid,
+    /// The bare JID of the recipient or room.
+    pub to: Jid,
+    /// The nick of the author in the room.
+    pub nick: Option<String>,
+    /// Whether `to` is a local room.
+    pub is_groupchat: bool,
+    /// Where the content is.
+    pub archived: Option<Archived>,
+}
+
+/// The place of a message in an archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Archived {
+    /// The archive.
+    pub collection: Collection,
+    /// The row.
+    pub id: RowId,
+    /// Whether the archive is the sender's, and not the recipient's.
+    pub is_of_sender: bool,
+}
+
+/// A room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomInfo {
+    /// Its JID.
+    pub jid: Jid,
+    /// The conference of a breakout room.
+    pub parent: Option<Jid>,
+    /// When it was created, in milliseconds since 1970.
+    pub created: u64,
+}
+
+/// A client that joins or leaves a room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OccupantInfo {
+    /// Its real JID.
+    pub jid: Jid,
+    /// Its nick.
+    pub nick: String,
+    /// The claim `context.user` of its token.
+    pub identity: BTreeMap<String, String>,
+    /// When a client that leaves had joined, unless no application had room events then.
+    pub joined: Option<u64>,
+    /// The number of occupants afterwards.
+    pub occupants: u32,
+}
+
+impl Entry {
+    /// The event in a row; `None` if it is unreadable.
+    #[must_use]
+    pub fn of_row(row: &Row) -> Option<Self> {
+        postcard::from_bytes(&row.data.0).ok()
+    }
+
+    /// The peer of a leave is its room, so that a query finds all who have attended.
+    pub(super) fn to_row(&self, id: RowId) -> Row {
+        let peer = match (self.kind, &self.subject) {
+            (Kind::RoomLeft, Subject::Occupant(room, _)) => room.jid.to_string(),
+            _ => String::new(),
+        };
+        let data = Data(postcard::to_stdvec(self).unwrap_or_default().into());
+
+        Row { id, peer, data }
+    }
+}
+
+impl Kind {
+    /// Its name in the API.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::MessageCreated => "message.created",
+            Self::MessageMissed => "message.missed",
+            Self::UserCreated => "user.created",
+            Self::UserRemoved => "user.removed",
+            Self::UserOnline => "user.online",
+            Self::UserOffline => "user.offline",
+            Self::RoomCreated => "room.created",
+            Self::RoomEnded => "room.ended",
+            Self::RoomJoined => "room.joined",
+            Self::RoomLeft => "room.left",
+        }
+    }
+
+    /// Whether a pattern is its name, or the start of that followed by `*`.
+    pub(super) fn matches(self, pattern: &str) -> bool {
+        match pattern.strip_suffix('*') {
+            Some(start) => self.name().starts_with(start),
+            None => self.name() == pattern,
+        }
+    }
+}
