@@ -10,6 +10,7 @@
 
 pub(crate) mod acme;
 pub mod copies;
+pub(crate) mod events;
 pub(crate) mod membership;
 mod open_files;
 mod overridden;
@@ -22,6 +23,7 @@ mod size;
 pub mod status;
 mod watching;
 pub(crate) mod web_accounts;
+pub(crate) mod webhooks;
 
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -105,6 +107,7 @@ pub struct Node {
     outdated: AtomicBool,
     pub(crate) site: OnceLock<Site>,
     acme_port_errors: acme::PortErrors,
+    pub(crate) waiting_readers: events::Waiting,
 }
 
 impl Node {
@@ -235,6 +238,7 @@ impl Node {
             outdated: AtomicBool::new(false),
             site: OnceLock::new(),
             acme_port_errors: acme::PortErrors::default(),
+            waiting_readers: events::Waiting::default(),
         }))
     }
 

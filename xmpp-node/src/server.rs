@@ -180,6 +180,7 @@ impl Node {
         self.spawn(tasks, sync_directories);
         if managed::check_not_isolated().is_ok() {
             self.spawn(tasks, Self::follow_acme);
+            self.spawn(tasks, Self::follow_webhooks);
         }
         let socket = admin::listen::socket(&listen.socket)
             .await

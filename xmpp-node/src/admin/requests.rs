@@ -17,6 +17,7 @@ mod directory;
 mod domains;
 mod erasure;
 mod erasure_size;
+mod events;
 mod export;
 mod federation;
 pub(crate) mod forwarding;
@@ -36,6 +37,7 @@ mod upload;
 mod upload_state;
 mod users;
 mod web_accounts;
+mod webhooks;
 
 use futures::future::BoxFuture;
 use std::collections::BTreeSet;
@@ -209,6 +211,10 @@ impl Node {
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
             SetAcme(wanted) => self.set_acme(*wanted).await?,
             ShareCertificate {} => self.share_certificate().await?,
+            ReadEvents { application, after, wait_seconds, limit } => {
+                self.read_events((application.as_deref(), caller), after.as_deref(), wait_seconds, limit).await?
+            },
+            SeekApplication { name, after } => self.seek_application(&name, &after).await?,
             ShowAcme {} => self.acme_state(),
             PutApplication { application, tokens } => self.put_application(&application, tokens).await?,
             RotateApplication { name } => self.rotate_application(&name).await?,

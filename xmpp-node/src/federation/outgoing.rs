@@ -13,7 +13,7 @@
 //!
 //! A task makes one attempt and serves one link. It then gives the route up, and the replicated state decides about back-off and bounces.
 
-mod addresses;
+pub(crate) mod addresses;
 mod attachment;
 mod capacity;
 mod claims;

@@ -252,6 +252,7 @@ impl Node {
         };
         let budgets = budgets(&self.streams.applied.router());
         let removed_users_listed = self.streams.applied.router().removed_users_listed(20);
+        let webhooks = super::webhooks::statuses(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
@@ -303,6 +304,7 @@ impl Node {
             erasures: self.erasure_status(),
             unusable_names,
             removed_users_listed,
+            webhooks,
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),

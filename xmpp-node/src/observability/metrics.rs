@@ -20,6 +20,7 @@ mod store;
 mod syncs;
 mod upload;
 mod web;
+mod webhooks;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -115,6 +116,7 @@ pub struct Metrics {
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
+    pub(crate) webhooks: webhooks::WebhookMetrics,
     domains: DomainMetrics,
     pub(crate) api: api::ApiMetrics,
     pub(crate) upload: upload::UploadMetrics,
@@ -214,6 +216,7 @@ impl Metrics {
             jitsi: JitsiMetrics::default(),
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
+            webhooks: webhooks::WebhookMetrics::default(),
             domains: DomainMetrics::default(),
             api: api::ApiMetrics::default(),
             upload: upload::UploadMetrics::default(),
@@ -259,6 +262,7 @@ impl Metrics {
         self.jitsi.observe(status.jitsi.as_ref());
         self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());
+        self.webhooks.observe(&status.webhooks);
         self.domains.observe(&status.domains);
         self.observe_sessions(status);
         let level = status.level.as_ref().map_or(0, |level| level.current);

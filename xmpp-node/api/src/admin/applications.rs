@@ -6,7 +6,7 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Secret;
+use super::{Secret, Webhook, WebhookStatus};
 
 /// The path of the requests of applications, which the name of a request follows.
 pub const API_PATH: &str = "/api/v1/";
@@ -39,6 +39,12 @@ pub struct Application {
     /// Its rate limit on each node, 1 to 100 000; by default 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests_per_second: Option<u32>,
+    /// The types of the events that it gets, such as `message.missed`, `room.*` or `*`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<String>,
+    /// The receiver of its events. Responses omit the secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook: Option<Webhook>,
 }
 
 /// An application as the cluster has it.
@@ -51,6 +57,12 @@ pub struct ApplicationState {
     /// The token that this request has generated. The cluster stores only its hash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Secret>,
+    /// The signing secret that this request has added to the webhook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signing_secret: Option<Secret>,
+    /// The progress of the webhook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook_status: Option<WebhookStatus>,
     /// The public URL of the HTTPS port, if the cluster knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,

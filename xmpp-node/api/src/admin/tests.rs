@@ -268,6 +268,18 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShareCertificate {},
         Request::ShowAcme {},
         #[cfg(feature = "v0_5")]
+        Request::ReadEvents {
+            application: None,
+            after: None,
+            wait_seconds: None,
+            limit: None,
+        },
+        #[cfg(feature = "v0_5")]
+        Request::SeekApplication {
+            name: name(),
+            after: "now".into(),
+        },
+        #[cfg(feature = "v0_5")]
         Request::PutApplication {
             application: Box::default(),
             tokens: None,

@@ -4,6 +4,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{
     self, APPLICATIONS, Application, Command, Scope, TokenHash,
 };
+use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{self, AdminError, ApplicationState, ErrorCode, Secret};
@@ -12,7 +13,7 @@ use xmpp_node_client::secret::new_secret;
 
 use super::rooms::normalised;
 use crate::auth::domains::address;
-use crate::node::Node;
+use crate::node::{Node, webhooks};
 use crate::replication::consensus::ConsensusError;
 use crate::runtime::managed;
 
@@ -48,12 +49,9 @@ impl Node {
             false => None,
         };
 
+        let events = self.wanted_events(wanted, keep_previous).await?;
         let state = self
-            .change_application(
-                application,
-                events,
-                wanted.user.as_ref().is_some_and(|it| !it.is_empty()),
-            )
+            .change_application(application, events, wanted.user.is_some())
             .await?;
         Ok(ApplicationState { token, ..state })
     }
@@ -71,14 +69,18 @@ impl Node {
         }
 
         let token = Some(add_token(&mut application)?);
-        let state = self.change_application(application, false).await?;
+        let events = self.rotated_events(name)?;
+        let state = self.change_application(application, events, false).await?;
         Ok(ApplicationState { token, ..state })
     }
 
     pub(super) async fn retire_application_token(&self, name: &str) -> Result<(), AdminError> {
         let mut application = self.known_application(name)?;
         application.tokens = Vec::from_iter(application.tokens.pop());
-        self.change_application(application, false).await.map(drop)
+        let events = self.retired_events(name);
+        self.change_application(application, events, false)
+            .await
+            .map(drop)
     }
 
     pub(super) async fn remove_application(&self, name: &str) -> Result<(), AdminError> {
@@ -107,10 +109,13 @@ impl Node {
     async fn change_application(
         &self,
         application: Application,
+        events: Option<events::Settings>,
         adopts_user: bool,
     ) -> Result<ApplicationState, AdminError> {
+        let signing_secret = self.added_secret(&application.name, events.as_ref());
         let command = Command::Put {
             application: Box::new(application.clone()),
+            events,
             adopts_user,
             most_users: self.max_users(),
         };
@@ -119,7 +124,10 @@ impl Node {
             .await;
         done.map_err(|error| self.application_failure(&application, error))?;
 
-        Ok(shown(&self.streams.applied.router(), &application))
+        Ok(ApplicationState {
+            signing_secret,
+            ..shown(&self.streams.applied.router(), &application)
+        })
     }
 
     fn application_failure(&self, application: &Application, error: ConsensusError) -> AdminError {
@@ -243,6 +251,9 @@ fn add_token(application: &mut Application) -> Result<Secret, AdminError> {
 
 fn shown(router: &Router, application: &Application) -> ApplicationState {
     let scopes = admin::Scope::ALL.into_iter();
+    let feed = events::feeds(router).get(&application.name);
+    let settings = feed.and_then(|it| it.settings.as_ref());
+
     ApplicationState {
         application: admin::Application {
             name: application.name.clone(),
@@ -253,9 +264,13 @@ fn shown(router: &Router, application: &Application) -> ApplicationState {
             user: application.user.as_ref().map(Jid::to_string),
             post_to: application.post_to.as_ref().map(Jid::to_string),
             requests_per_second: application.requests_per_second,
+            events: settings.map(|it| it.types.clone()).unwrap_or_default(),
+            webhook: feed.and_then(Feed::webhook).map(super::webhooks::shown),
         },
         rotating: application.tokens.len() > 1,
         token: None,
+        signing_secret: None,
+        webhook_status: feed.and_then(|it| webhooks::status(&application.name, it)),
         url: invitations::base_url(router).map(str::to_owned),
     }
 }

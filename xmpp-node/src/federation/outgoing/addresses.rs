@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 
 /// Whether `address` is public, or in one of the `allowed` networks.
-pub(super) fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
+pub(crate) fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
     let is_listed = allowed.iter().any(|network| network.contains(&address));
     is_listed
         || match address {
@@ -21,7 +21,7 @@ pub(super) fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
 }
 
 /// The IPv4 address to which an IPv6 address leads: mapped (RFC 4291), NAT64 (RFC 6052) or 6to4 (RFC 3056).
-fn embedded(address: Ipv6Addr) -> Option<Ipv4Addr> {
+pub(crate) fn embedded(address: Ipv6Addr) -> Option<Ipv4Addr> {
     match address.segments() {
         [0, 0, 0, 0, 0, 0xffff, high, low]
         | [0x64, 0xff9b, 0, 0, 0, 0, high, low]

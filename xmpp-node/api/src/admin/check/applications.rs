@@ -1,6 +1,6 @@
 //! Checks of the requests that change applications.
 
-use super::{address_fault, count, domains, field};
+use super::{address_fault, count, domains, events, field};
 use crate::admin::{Application, Secret};
 use crate::config::{Fault, name_fault};
 
@@ -26,6 +26,7 @@ impl Application {
             .or_else(|| self.domains.iter().find_map(domain))
             .or_else(|| address("user", &self.user.clone().filter(|it| !it.is_empty())))
             .or_else(|| address("post_to", &self.post_to))
+            .or_else(|| events::settings(&self.events, self.webhook.as_ref()))
             .or_else(|| field("requests_per_second", rate.map(|_| "must be 1 to 100000")))
     }
 }

@@ -1,0 +1,163 @@
+//! The requests `read_events` and `seek_application`.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use xmpp_core::modules::applications::{self, Application, Scope};
+use xmpp_core::modules::events::{Batch, Command, feeds};
+use xmpp_core::modules::store::{Failure, RowId};
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
+use xmpp_node_api::time::Timestamp;
+
+use crate::node::Node;
+use crate::node::events::MAX_WAITING;
+use crate::runtime::managed;
+
+/// More than the clocks of members differ, in milliseconds.
+const MAX_SKEW: u64 = 24 * 3_600_000;
+
+impl Node {
+    pub(super) async fn read_events(
+        &self,
+        (named, caller): (Option<&str>, Option<&Application>),
+        after: Option<&str>,
+        wait_seconds: Option<u32>,
+        limit: Option<u32>,
+    ) -> Result<EventPage, AdminError> {
+        let name = reader(named, caller)?;
+        let after = self.event_position(name, after.unwrap_or("start"))?;
+        let limit = limit.unwrap_or(MAX_EVENTS);
+        let read = |after| self.event_batch(name, after, limit);
+
+        let mut batch = read(after).await.map_err(unreadable)?;
+        let is_empty = batch.events.is_empty() && !batch.gap;
+        if let Some(seconds) = wait_seconds.filter(|it| is_empty && *it > 0) {
+            self.wait_for_event(name, batch.next, seconds).await?;
+            batch = read(Some(batch.next)).await.map_err(unreadable)?;
+        }
+
+        let page = self.event_page(&mut batch).await.map_err(unreadable)?;
+        match caller.is_none_or(|it| self.may_still_read(it)) {
+            true => Ok(page),
+            false => Err(AdminError::new(
+                ErrorCode::Unauthorized,
+                "the token or the scope `events` was revoked during this request",
+            )),
+        }
+    }
+
+    pub(super) async fn seek_application(&self, name: &str, after: &str) -> Result<(), AdminError> {
+        let position = self.event_position(name, after)?;
+        if self
+            .current_events(name)
+            .is_none_or(|it| it.webhook.is_none())
+        {
+            let text = format!("name: application {name} has no webhook");
+            return Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("a reader that polls chooses its own position, with `after`"));
+        }
+
+        let cursor = match position {
+            Some(id) => id,
+            None => start_of(&self.event_batch(name, None, 1).await.map_err(unreadable)?),
+        };
+        let command = Command::Seek(name.to_owned(), cursor).into();
+        let done = self.configure_at_level(&command, Level::EVENTS).await;
+        done.map_err(|error| self.level_failure(error, Level::EVENTS))
+    }
+
+    /// The ID for which a valid field `after` stands; `None` for `start`.
+    fn event_position(&self, name: &str, after: &str) -> Result<Option<RowId>, AdminError> {
+        self.known_application(name)?;
+        let router = self.streams.applied.router();
+        let feed = feeds(&router).get(name).filter(|it| it.settings.is_some());
+        let last = feed.ok_or_else(|| no_events(name))?.last;
+
+        // A reader with such an ID would wait for ever.
+        let latest = last.time.max(Timestamp::now().unix_ms()) + MAX_SKEW;
+        match after.parse::<RowId>() {
+            Ok(id) if id.time > latest => Err(AdminError::new(
+                ErrorCode::Invalid,
+                "after: no event has had this ID; use the `next` of a page, `start` or `now`",
+            )),
+            Ok(id) => Ok(Some(id)),
+            Err(()) => Ok((after == "now").then_some(last)),
+        }
+    }
+
+    async fn wait_for_event(
+        &self,
+        name: &str,
+        after: RowId,
+        seconds: u32,
+    ) -> Result<(), AdminError> {
+        let _place = self.waiting_readers.enter(name).ok_or_else(|| {
+            let text = format!(
+                "wait_seconds: {MAX_WAITING} requests of application {name} are already waiting"
+            );
+            AdminError::new(ErrorCode::TooManyRequests, text)
+                .with_fix("let each reader finish its request before it makes the next one")
+        })?;
+
+        let event = timeout(
+            Duration::from_secs(seconds.into()),
+            self.await_events(name, after),
+        );
+        let _ = self.stop.run_until_cancelled(event).await;
+        Ok(())
+    }
+
+    /// Whether an application has lost neither its token nor the scope while its request was waiting.
+    fn may_still_read(&self, caller: &Application) -> bool {
+        let router = self.streams.applied.router();
+
+        applications::get(&router, &caller.name).is_some_and(|now| {
+            now.has(Scope::Events) && caller.tokens.iter().all(|it| now.tokens.contains(it))
+        })
+    }
+}
+
+/// The application whose events are read.
+fn reader<'a>(
+    named: Option<&'a str>,
+    caller: Option<&'a Application>,
+) -> Result<&'a str, AdminError> {
+    match (named, caller) {
+        (Some(name), Some(caller)) if name != caller.name => Err(AdminError::new(
+            ErrorCode::Forbidden,
+            "application: an application can read only its own events; omit this field",
+        )),
+        (_, Some(caller)) => Ok(&caller.name),
+        (Some(name), None) => Ok(name),
+        (None, None) => Err(AdminError::new(
+            ErrorCode::Invalid,
+            "application: must name the application whose events you want to read",
+        )),
+    }
+}
+
+/// The ID that the first event of a batch follows without a gap.
+fn start_of(batch: &Batch) -> RowId {
+    batch.events.first().map_or(batch.next, |(id, _)| RowId {
+        tag: id.tag.saturating_sub(1),
+        ..*id
+    })
+}
+
+fn no_events(name: &str) -> AdminError {
+    let text = format!("application {name} has no event types");
+
+    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+        format!("choose them with `xmpp app set {name} --events`"),
+        "add `events` to its entry in spec.applications of XmppCluster <cluster>",
+    ))
+}
+
+fn unreadable(_: Failure) -> AdminError {
+    AdminError::new(
+        ErrorCode::Unavailable,
+        "the store of the events is unavailable",
+    )
+    .with_fix("repeat the request, if possible on another node")
+}

@@ -1,0 +1,152 @@
+//! Signs and sends the requests of one webhook.
+//!
+//! It follows no redirect and uses no proxy, which would both bypass the rules for addresses. The
+//! body of a response is never shown.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
+use reqwest::redirect::Policy;
+use reqwest::{Certificate, Client, StatusCode, Url};
+use ring::hmac;
+use xmpp_core::modules::events::Webhook;
+use xmpp_node_api::admin::Secret;
+use xmpp_node_api::time::Timestamp;
+
+use super::addresses::{self, Lookup, Resolver};
+use super::secrets;
+use crate::auth::http_client::{self, causes};
+use crate::security::sealing::{SealingError, SealingKey};
+
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The receiver of a webhook.
+pub(super) struct Receiver {
+    url: Url,
+    client: Client,
+    keys: Vec<hmac::Key>,
+    authorization: Option<Secret>,
+}
+
+/// One request.
+pub(super) struct Post {
+    /// The header `webhook-id`.
+    pub(super) id: String,
+    /// What is appended to the path of the URL.
+    pub(super) path: Option<&'static str>,
+    /// JSON.
+    pub(super) body: String,
+}
+
+impl Receiver {
+    /// Blocks while it reads the CAs of the system.
+    pub(super) fn new(
+        application: &str,
+        webhook: &Webhook,
+        sealing: &SealingKey,
+        lookup: Lookup,
+    ) -> Result<Self, String> {
+        let url = addresses::parse(&webhook.url).map_err(|it| it.to_string())?;
+        let client = client(&url, webhook.ca.as_deref(), lookup).map_err(causes)?;
+
+        let open = |sealed: &Vec<u8>| {
+            let secret = secrets::open(sealing, application, sealed);
+            secret.ok_or_else(|| SealingError::DoesNotOpen.to_string())
+        };
+        let signing: Result<Vec<_>, _> = webhook.secrets.iter().map(open).collect();
+
+        Ok(Self {
+            url,
+            client,
+            keys: signing?.iter().filter_map(secrets::signing_key).collect(),
+            authorization: webhook.authorization.as_ref().map(open).transpose()?,
+        })
+    }
+
+    /// Returns the status of the response, or why there is none.
+    pub(super) async fn send(&self, Post { id, path, body }: Post) -> Result<StatusCode, String> {
+        let mut url = self.url.clone();
+        if let Some(path) = path {
+            url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
+        }
+
+        let seconds = Timestamp::now().unix_ms() / 1000;
+        let signatures = secrets::signatures(&self.keys, &id, seconds, &body);
+        let mut request = self
+            .client
+            .post(url)
+            .header(CONTENT_TYPE, "application/json")
+            .header("webhook-id", id)
+            .header("webhook-timestamp", seconds)
+            .header("webhook-signature", signatures);
+        if let Some(authorization) = &self.authorization {
+            request = request.header(AUTHORIZATION, authorization.expose());
+        }
+
+        let response = request.body(body).send().await.map_err(causes)?;
+        let status = response.status();
+        // The connection is only reused once the body was read.
+        let _ = http_client::body(response).await;
+        Ok(status)
+    }
+}
+
+fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> reqwest::Result<Client> {
+    crate::security::tls::install_provider();
+    let builder = Client::builder()
+        .user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")))
+        .timeout(TIMEOUT)
+        .redirect(Policy::none())
+        .no_proxy()
+        .dns_resolver(Arc::new(Resolver::new(url, lookup)));
+
+    match ca {
+        Some(pem) => builder.tls_certs_only(Certificate::from_pem_bundle(pem.as_bytes())?),
+        None if url.scheme() == "https" => builder,
+        None => builder.tls_certs_only([]),
+    }
+    .build()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::sync::Mutex;
+
+    use super::*;
+    use crate::runtime::lock;
+
+    #[tokio::test]
+    async fn each_attempt_asks_the_resolver_and_a_failure_hides_the_url() {
+        static ASKED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+        let record: Lookup = |name| {
+            lock(&ASKED).push(name);
+            Box::pin(async { Err(io::Error::other("only recorded")) })
+        };
+
+        // Even a client that ignored the resolver would reach only this socket.
+        let own = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let port = own.local_addr().expect("bound").port();
+        let webhook = Webhook {
+            url: format!("http://localhost:{port}/events?key=hidden"),
+            ..Webhook::default()
+        };
+        let sealing = SealingKey::generate().expect("random numbers");
+        let receiver = Receiver::new("shop", &webhook, &sealing, record).expect("valid");
+
+        for _ in 0..2 {
+            let post = Post {
+                id: "1-1".to_owned(),
+                path: None,
+                body: "{}".to_owned(),
+            };
+            let cause = receiver.send(post).await.expect_err("no address");
+            assert!(
+                cause.contains("only recorded") && !cause.contains("hidden"),
+                "{cause}"
+            );
+        }
+        assert_eq!(*lock(&ASKED), ["localhost"; 2]);
+    }
+}
