@@ -216,7 +216,7 @@ impl Node {
             },
             SeekApplication { name, after } => self.seek_application(&name, &after).await?,
             ShowAcme {} => self.acme_state(),
-            PutApplication { application, tokens } => self.put_application(&application, tokens).await?,
+            PutApplication { application, tokens, keep_previous } => self.put_application(&application, tokens, keep_previous).await?,
             RotateApplication { name } => self.rotate_application(&name).await?,
             RetireApplicationToken { name } => self.retire_application_token(&name).await?,
             RemoveApplication { name } => self.remove_application(&name).await?,

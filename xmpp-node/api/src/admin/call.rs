@@ -815,9 +815,6 @@ declare::requests! {
         /// generates one for a new application.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tokens: Option<Vec<Secret>>,
-        /// Whether the newest other token stays valid beside a single one in `tokens`, until it is retired.
-        #[serde(default)]
-        keep_previous: bool,
         /// Whether a single given token or signing secret starts a rotation: the newest other one
         /// stays valid.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -30,7 +30,6 @@ impl Node {
         wanted: &admin::Application,
         tokens: Option<Vec<Secret>>,
         keep_previous: bool,
-        keep_previous: bool,
     ) -> Result<ApplicationState, AdminError> {
         if self.consensus.members().is_empty() {
             return Err(super::bridges::not_initialized());
@@ -41,7 +40,11 @@ impl Node {
         }
 
         if let Some(tokens) = tokens {
-            application.tokens = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
+            let new: Vec<_> = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
+            let previous = application.tokens.iter().rfind(|it| !new.contains(it));
+            let previous = previous.filter(|_| keep_previous && new.len() == 1);
+
+            application.tokens = previous.copied().into_iter().chain(new).collect();
             application.tokens.dedup();
         }
         let token = match application.tokens.is_empty() {
