@@ -5,11 +5,14 @@
 //! | `wire` | reads the token and the body, and writes the answer |
 //! | `admission` | finds the application of the token, and applies its limits |
 //! | `confinement` | checks its scopes and domains, and keeps other domains out of errors |
+//! | `hook`, `slack` | turn a post to an incoming hook into `send_message` |
 //!
 //! A node without a leader answers 503, since it cannot know whether a token is still valid.
 
 mod admission;
 mod confinement;
+mod hook;
+mod slack;
 mod wire;
 
 use std::fmt;
@@ -23,7 +26,7 @@ use futures::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 use xmpp_core::modules::applications::{self, Application};
 use xmpp_core::router::Router;
-use xmpp_node_api::admin::{API_PATH, AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_node_api::admin::{API_PATH, AdminError, ErrorCode, HOOK_PATH, Request, Response, Runs};
 
 use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
@@ -79,6 +82,9 @@ impl Api {
 
     async fn route(&self, request: HttpRequest<Body>, client: &Client) -> HttpResponse {
         let path = request.uri().path().to_owned();
+        if let Some(token) = path.strip_prefix(HOOK_PATH) {
+            return self.hook(token, request, client).await;
+        }
         let Some(name) = path.strip_prefix(API_PATH) else {
             return respond(Err(wire::unknown_request()));
         };
