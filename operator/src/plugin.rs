@@ -157,6 +157,11 @@ enum Command {
     Erasure(Passed),
     /// Show the top resource users, and delete abusive messages, files or rooms.
     Abuse(Passed),
+    /// List applications, show their events, and skip or repeat those of a webhook.
+    #[command(alias = "apps")]
+    App(Passed),
+    /// Send a message to all users.
+    Announce(Passed),
     /// Show links to other servers, test a domain, block domains and read spam reports.
     Federation(Passed),
     /// Print a shell completion script.
@@ -260,6 +265,8 @@ impl Cli {
             Command::User(passed) => return remote().await?.pass("user", passed).await,
             Command::Room(passed) => return remote().await?.pass("room", passed).await,
             Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
+            Command::App(passed) => return remote().await?.pass("app", passed).await,
+            Command::Announce(passed) => return remote().await?.pass("announce", passed).await,
             Command::Abuse(passed) => return remote().await?.pass("abuse", passed).await,
             Command::Federation(passed) => return remote().await?.pass("federation", passed).await,
             Command::Import(import) => return remote().await?.import(import).await,

@@ -20,11 +20,20 @@ Examples:
 const GROUPS: [(&str, &[&str]); 4] = [
     (
         "Cluster",
-        &["status", "web", "bridge", "federation", "transfer-leader"],
+        &[
+            "status",
+            "web",
+            "bridge",
+            "app",
+            "federation",
+            "transfer-leader",
+        ],
     ),
     (
         "Users and data",
-        &["user", "room", "import", "backup", "erasure", "abuse"],
+        &[
+            "user", "room", "announce", "import", "backup", "erasure", "abuse",
+        ],
     ),
     ("Troubleshooting", &["doctor", "plan", "report"]),
     ("Other", &["completions"]),

@@ -25,6 +25,7 @@ const SOURCES: [&str; 4] = [
 /// The beginnings of paths whose texts may name commands for hosts.
 const EXEMPT: &[&str] = &[
     // A pod refuses these commands, and the refusal names the field to change.
+    "xmpp-node/cli/src/app/warnings.rs",
     "xmpp-node/cli/src/callbridge",
     "xmpp-node/cli/src/cluster.rs",
     "xmpp-node/cli/src/enable.rs",

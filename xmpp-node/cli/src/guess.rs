@@ -203,6 +203,8 @@ const VERBS: &[(&str, &str)] = &[
 
 const SYNONYMS: &[(&str, &str)] = &[
     ("user", "account"),
+    ("app", "application api bot hook webhook"),
+    ("announce", "announcement broadcast"),
     ("room", "muc channel"),
     ("domain", "vhost"),
     ("federation", "s2s federate"),

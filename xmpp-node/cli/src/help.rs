@@ -77,7 +77,7 @@ const GROUPS: [(&str, &str); 7] = [
     ("Getting started", "init invite join demo"),
     (
         "Users and services",
-        "user room domain chat federation callbridge jitsi web",
+        "user room domain chat federation app callbridge jitsi web announce",
     ),
     ("Cluster and storage", "cluster acme store erasure abuse"),
     ("Backup and migration", "backup restore rescue data import"),
@@ -133,6 +133,16 @@ xmpp federation set --open-rooms conference.example.test
 xmpp federation test partner.test
 xmpp federation links
 xmpp federation block --file blocklist.txt
+xmpp announce - --online   # Read the text from standard input
+xmpp announce Welcome! --group staff
+xmpp app add alerts --post-to ops
+xmpp app add shop --scopes users,rooms,send
+xmpp app set shop --events message.missed --webhook https://shop.example.test/chat
+xmpp app list
+xmpp app events shop --follow
+xmpp app rotate shop
+xmpp app seek shop --after now
+xmpp app remove shop
 xmpp callbridge list
 xmpp callbridge show cb1 --reveal
 xmpp callbridge add cb1

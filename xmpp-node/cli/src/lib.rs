@@ -21,6 +21,8 @@ mod prompt;
 
 mod abuse;
 mod acme;
+mod announce;
+mod app;
 mod backup;
 mod callbridge;
 mod chat;
@@ -74,6 +76,8 @@ use xmpp_node_api::dns_name;
 
 use self::abuse::AbuseCommand;
 use self::acme::AcmeCommand;
+use self::announce::AnnounceCommand;
+use self::app::AppCommand;
 use self::backup::BackupCommand;
 use self::backup::restore::RestoreCommand;
 use self::callbridge::CallbridgeCommand;
@@ -165,6 +169,11 @@ enum Command {
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
+    /// Send a message to all users.
+    Announce(AnnounceCommand),
+    /// Manage applications: API tokens, incoming hooks and webhooks.
+    #[command(subcommand)]
+    App(AppCommand),
     /// Manage message history, OMEMO, avatars, file uploads and push.
     #[command(subcommand)]
     Chat(ChatCommand),
@@ -342,6 +351,8 @@ impl Cli {
             Command::Callbridge(command) => command.execute(target, output).await,
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
+            Command::Announce(command) => command.execute(&target.client()?, output).await,
+            Command::App(command) => command.execute(&target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
             Command::Federation(command) => command
                 .execute(&target.client()?, output)

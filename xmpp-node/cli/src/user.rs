@@ -28,7 +28,7 @@ use self::import::import;
 use self::invitations::{InvitationCommand, Invite, ResetPassword};
 use self::link::Link;
 use self::list::List;
-pub(crate) use self::list::{details, is_unknown, newer};
+pub(crate) use self::list::{details, find, is_unknown, newer};
 use self::lock_out::LockOut;
 use self::rename::Rename;
 use self::revoke_device::RevokeDevice;

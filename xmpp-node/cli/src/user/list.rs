@@ -86,7 +86,10 @@ impl List {
 }
 
 /// All pages of a search.
-async fn find(client: &AdminClient, mut search: Search) -> Result<Vec<UserDetails>, Failure> {
+pub(crate) async fn find(
+    client: &AdminClient,
+    mut search: Search,
+) -> Result<Vec<UserDetails>, Failure> {
     let mut users = Vec::new();
     search.limit = Some(MAX_PAGE);
     loop {
