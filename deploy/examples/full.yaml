@@ -31,6 +31,12 @@ spec:
     # Up to 16 replicas can connect with this name. Each conversation is routed to one replica.
     - name: cb3
       shared: true
+  # The operator writes each application's URL and credentials to a Secret, such as xmpp-app-shop.
+  applications:
+    - name: shop
+      events: [message.missed]
+      webhook:
+        url: http://backend.shop.svc:8080/chat
   storage:
     # Can be increased if the storage class allows volume expansion.
     size: 2Gi

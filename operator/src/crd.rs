@@ -6,6 +6,7 @@
 //!
 //! Length: one struct has all fields of the spec.
 
+mod applications;
 mod backups;
 mod bounds;
 mod bridges;
@@ -30,6 +31,7 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::applications::{ApplicationSpec, ExposedApi, WebhookSpec};
 pub use self::backups::{
     BackupSpec, BackupVolume, ClaimRef, JobTemplate, Named, RestoreSpec, S3Spec, VerifySpec,
 };
@@ -149,6 +151,14 @@ pub struct XmppClusterSpec {
     /// accepts none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bridge_resources: Option<BridgeResourcesSpec>,
+
+    /// The back ends that use the HTTP API or receive events, at most 256. The operator writes the
+    /// URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends its
+    /// access at once, and keeps its Secret for the grace period. Changes do not restart pods.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub applications: Vec<ApplicationSpec>,
 
     /// The persistent volumes of the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -396,6 +406,7 @@ impl XmppClusterSpec {
             .chain(self.given_for_domains())
             .chain(self.given_cas("Secret"))
             .chain(self.given_for_browsers())
+            .chain(self.given_for_webhooks())
             .chain(self.web_secrets().map(|(_, name, _)| name))
             .chain(self.given_for_backups("Secret"))
             .map(str::to_owned)
@@ -422,6 +433,7 @@ impl XmppClusterSpec {
         .into_iter()
         .flatten();
         places
+            .chain(self.webhooks().filter_map(|it| it.ca.as_ref()))
             .map(CaRef::place)
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))
     }

@@ -9,6 +9,7 @@
 //! | `<cluster>-backup-certificate` | likewise, if the resource has `backup` or `restoreFrom` | the certificate by which Jobs ask members for backups |
 //! | `<cluster>-client-keys` | when one of them changes | a copy of the last good keys for `clients.token` and `clients.relays` |
 //! | `<cluster>-user-record` | created with a field `usersFrom`, updated with each change of a user | the operator's record of users, see `users` |
+//! | `<cluster>-app-<name>` | once, except for its URLs and CA | the credentials of an application, see `applications` |
 //! | `<cluster>-bridge-<name>` | once, unless the bridge has a `secretRef` | everything that a bridge needs to connect, in the form of servicebinding.io |
 //!
 //! A Secret that is written once is created and never applied, so that no mistake in reading can overwrite it. A CA that cannot be
@@ -110,6 +111,11 @@ pub fn missing(
             let new = new_secret().map_err(|_| KeyError::Random)?;
             data.insert("secret".to_owned(), new.expose().into());
             made.push(bridge_secret(cluster, &bridge.name, &data));
+        }
+    }
+    for asked in &cluster.spec.applications {
+        if !secrets.own.contains_key(&names.application(&asked.name)) {
+            made.push(applications::generated(cluster, asked, trust.as_deref())?);
         }
     }
     Ok(made)
@@ -363,6 +369,7 @@ pub fn cluster_id() -> Result<String, KeyError> {
     Ok(format!("{:016x}", u64::from_be_bytes(bytes)))
 }
 
+pub(crate) mod applications;
 mod backups;
 mod browsers;
 mod cas;

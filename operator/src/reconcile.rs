@@ -15,7 +15,7 @@
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
 //! | 8 | apply | `apply`, `node_ports`, `templates`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
 //! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `settings`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation and web accounts, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
+//! | 10 | reconcile | `bridges`, `settings`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation, web accounts and applications, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
 //! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
 //! | 12 | look up | [`crate::report::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
@@ -310,6 +310,7 @@ impl Reconciler {
             done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }
         done.note(self.correct_trust(ctx).await)?;
+        done.note(self.correct_application_urls(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
         let bridges = self.reconcile_bridges(ctx, done).await;
         done.bridges = done.note(bridges)?.unwrap_or_default();

@@ -1,6 +1,7 @@
 //! Compares the settings in the replicated state with the spec, and lists the requests that bring
 //! them in line. Pure: [`crate::reconcile`] sends the requests.
 
+pub(crate) mod applications;
 pub mod bridges;
 pub mod chat;
 pub mod domains;

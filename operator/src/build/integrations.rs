@@ -133,6 +133,8 @@ fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
         .into_iter()
         .chain(has_files.then_some((UPLOAD, "Prefix")))
         .chain(has_files.then_some((INVITE, "Prefix")));
+    let api = cluster.spec.exposed_api();
+    let paths = paths.chain(api.map(|(part, _)| (part.path(), "Prefix")));
     let backend = json!({ "service": { "name": name, "port": { "number": port(cluster) } } });
     let paths: Vec<Value> = paths
         .map(|(path, kind)| json!({ "path": path, "pathType": kind, "backend": backend }))
@@ -170,6 +172,14 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
             "backendRefs": backends,
             // By default, Gateways with Envoy end a request after 15 seconds.
             "timeouts": { "request": "1h" },
+        }));
+    }
+    if let Some((part, _)) = cluster.spec.exposed_api() {
+        rules.push(json!({
+            "matches": [{ "path": { "type": "PathPrefix", "value": part.path() } }],
+            "backendRefs": backends,
+            // `read_events` waits for up to a minute.
+            "timeouts": { "request": "2m" },
         }));
     }
     json!({

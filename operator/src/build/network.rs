@@ -2,7 +2,7 @@
 //!
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
 //! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
-//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, the database and the bucket.
+//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, webhooks, the database and the bucket.
 //! With federation, other servers may connect from everywhere, and members may connect to them.
 //! `spec.networkPolicy` replaces "everywhere" by lists of peers.
 //!
@@ -59,12 +59,14 @@ pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
         json!({ "ports": dns_ports() }),
     ];
     let urls = cluster.spec.key_urls().chain(cluster.spec.directory_urls());
+    let urls = urls.chain(cluster.spec.webhooks().map(|it| it.url.as_str()));
     let of_urls: BTreeSet<u16> = urls.filter_map(port_of).collect();
     egress.extend(
         (&of_urls | outgoing)
             .into_iter()
             .map(|number| json!({ "ports": [port(number)] })),
     );
+    egress.extend(to_webhook_services(cluster));
     egress.extend(to_other_servers(cluster));
     json!({
         "apiVersion": "networking.k8s.io/v1",
@@ -120,6 +122,50 @@ fn from_jitsi_proxy(cluster: &Cluster) -> Option<Value> {
 
     let proxies = json!({ "podSelector": { "matchLabels": cluster.names.proxy_selector() } });
     Some(json!({ "ports": ports, "from": [proxies] }))
+}
+
+/// A policy applies to the target port of a Service, which the URL does not tell and the operator
+/// may not read. So members may reach the pods in the Service's namespace.
+fn to_webhook_services(cluster: &Cluster) -> Vec<Value> {
+    let webhooks = cluster.spec.webhooks();
+    let namespaces: BTreeSet<&str> = webhooks
+        .filter_map(|it| namespace_of(cluster, &it.url))
+        .collect();
+
+    let rule = |name| {
+        let selector = json!({ "matchLabels": { "kubernetes.io/metadata.name": name } });
+        json!({ "ports": [{ "protocol": "TCP" }], "to": [{ "namespaceSelector": selector }] })
+    };
+    namespaces.into_iter().map(rule).collect()
+}
+
+/// The namespace of the Service that a URL names.
+fn namespace_of<'a>(cluster: &'a Cluster, url: &'a str) -> Option<&'a str> {
+    let host = url
+        .split_once("://")?
+        .1
+        .split([':', '/', '?', '#'])
+        .next()?;
+    let host = host.trim_end_matches('.');
+    let zone = format!(".{}", cluster.names.zone);
+    let labels: Vec<&str> = host
+        .strip_suffix(&zone)
+        .unwrap_or(host)
+        .split('.')
+        .collect();
+
+    // A value that is no label would make the API server refuse the whole policy.
+    let is_label = |it: &str| {
+        let is_plain = it
+            .bytes()
+            .all(|it| it.is_ascii_alphanumeric() || it == b'-');
+        is_plain && (1..64).contains(&it.len()) && it.trim_matches('-') == it
+    };
+    match labels[..] {
+        [service] if is_label(service) && service != "localhost" => Some(&cluster.names.namespace),
+        [_, .., namespace, "svc"] if is_label(namespace) => Some(namespace),
+        _ => None,
+    }
 }
 
 /// An SRV record may name any port. Some network plugins never match a pod by its address, so the usual ports have a rule without one.

@@ -6,7 +6,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ClientsSpec, TokensSpec, XmppClusterSpec};
+use super::{ClientsSpec, ExposedApi, TokensSpec, XmppClusterSpec};
 
 /// The HTTPS port for WebSocket (RFC 7395) and BOSH, and the Ingress or HTTPRoute that exposes it.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
@@ -49,6 +49,10 @@ pub struct WebSocketSpec {
     /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for the WebSocket and BOSH port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_route: Option<HttpRouteSpec>,
+    /// The part of the HTTP API for `spec.applications` that the Ingress or HTTPRoute forwards: the
+    /// incoming `Hooks`, or `All`. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expose_api: Option<ExposedApi>,
 }
 
 /// An Ingress for browsers, with the annotations that ingress-nginx and Traefik need.

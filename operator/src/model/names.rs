@@ -86,9 +86,11 @@ pub const BACKUP: &str = "xmpp-backup";
 const PROXY: &str = "xmpp-jitsi-proxy";
 /// Label of a Secret: the name of the bridge that reads it.
 pub const BRIDGE: &str = "xmppcluster.dev/bridge";
+/// Label of a Secret: the name of the application that reads it.
+pub const APPLICATION: &str = "xmppcluster.dev/application";
 /// Label of a Secret: the name of the `XmppBridge` in the same namespace that may use it.
 pub const XMPP_BRIDGE: &str = "xmppcluster.dev/xmpp-bridge";
-/// Annotation of a bridge's generated Secret: `true` asks the operator to discard the secret at once.
+/// Annotation of the Secret of a bridge or an application: `true` asks the operator to discard the secret at once.
 pub const REVOKE: &str = "xmppcluster.dev/revoke";
 /// Largest number of members in a cluster.
 ///
@@ -185,6 +187,12 @@ impl Names {
     #[must_use]
     pub fn bridge(&self, bridge: &str) -> String {
         format!("{}-bridge-{bridge}", self.cluster)
+    }
+
+    /// The Secret of an application.
+    #[must_use]
+    pub fn application(&self, application: &str) -> String {
+        format!("{}-app-{application}", self.cluster)
     }
 
     /// The Secret in which the operator records the users that it has created or changed.

@@ -8,14 +8,14 @@ use crate::api::ApiError;
 use crate::backup::restoring::RESTORED;
 use crate::keyring;
 use crate::model::cluster::Cluster;
-use crate::model::names::{BRIDGE, CLUSTER_ID};
+use crate::model::names::{APPLICATION, BRIDGE, CLUSTER_ID};
 use crate::observe::Observed;
 use crate::plan::origin::HOME;
 
 impl Reconciler {
     /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets. Returns whether something was
-    /// created; the reconciliation then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge, so
-    /// a refusal of that is only noted.
+    /// created; the reconciliation then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge
+    /// or an application, so a refusal of that is only noted.
     pub(super) async fn create_missing(
         &self,
         cluster: &Cluster,
@@ -50,7 +50,8 @@ impl Reconciler {
                 other => other,
             };
             created |= result.is_ok();
-            if object["metadata"]["labels"][BRIDGE].is_string() {
+            let labels = &object["metadata"]["labels"];
+            if labels[BRIDGE].is_string() || labels[APPLICATION].is_string() {
                 done.note(result.map_err(ReconcileError::Api))?;
             } else {
                 result?;

@@ -1,5 +1,6 @@
 //! Decides when the next reconciliation is due.
 
+use super::settings::applications_wait;
 use super::{Requeue, route};
 use crate::model::Verdict;
 use crate::model::{Step, Waiting};
@@ -13,7 +14,9 @@ pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Re
     let dns = found.dns.as_ref();
     // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
     let is_unwatched = |it: &Verdict| {
-        it.kind == route::KIND || (SERVED.contains(&it.kind) && it.holds == Some(false))
+        it.kind == route::KIND
+            || applications_wait(it)
+            || (SERVED.contains(&it.kind) && it.holds == Some(false))
     };
     match &found.plan.step {
         _ if changed => Requeue::Soon,

@@ -12,7 +12,7 @@ use crate::api::Object;
 use crate::crd::Retention;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
-use crate::model::names::{BRIDGE, CLUSTER_ID, NOT_PRUNED};
+use crate::model::names::{APPLICATION, BRIDGE, CLUSTER_ID, NOT_PRUNED};
 use crate::plan::origin::HOME;
 use crate::plan::update;
 
@@ -99,7 +99,9 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
         Some("ConfigMap") => name == names.record(),
         Some("Secret") => {
             let own = [names.internal_ca(), names.public_ca(), names.user_record()];
-            own.iter().any(|own| own == name) || bridge_of(cluster, object).is_some()
+            own.iter().any(|own| own == name)
+                || bridge_of(cluster, object).is_some()
+                || application_of(cluster, object).is_some()
         }
         _ => false,
     }
@@ -109,6 +111,12 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
 pub(super) fn bridge_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
     let bridge = secret.0["metadata"]["labels"][BRIDGE].as_str()?;
     (cluster.names.bridge(bridge) == secret.name()).then_some(bridge)
+}
+
+/// The same for an application.
+pub(super) fn application_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
+    let name = secret.0["metadata"]["labels"][APPLICATION].as_str()?;
+    (cluster.names.application(name) == secret.name()).then_some(name)
 }
 
 /// *Pure.* The metadata to correct, if there is any.

@@ -9,6 +9,7 @@
 //! 4. It publishes the events, also after a failure, and turns a refusal into a fault of the topic.
 //!    A topic that keeps failing therefore holds back neither other topics nor repairs of members.
 
+mod applications;
 mod chat;
 mod domains;
 mod federation;
@@ -27,6 +28,7 @@ use serde_json::json;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
+pub(super) use self::applications::applications_wait;
 pub(super) use self::chat::outgoing_ports;
 pub(super) use self::domains::Trials;
 pub(super) use self::run::Run;
@@ -127,6 +129,8 @@ impl Reconciler {
         driver.drive(limits::Limits::read(ctx)).await?;
         driver.drive(federation::Federating::read(ctx)).await?;
         needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
+        let applications = applications::Applications::read(ctx);
+        needs_mark |= driver.drive(Some(applications)).await?;
 
         // These topics have records that must follow a state that goes back in time.
         if needs_mark {

@@ -3,6 +3,8 @@
 //! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on loopback.
 
 #[cfg(target_os = "linux")]
+mod applications;
+#[cfg(target_os = "linux")]
 mod bridges;
 #[cfg(target_os = "linux")]
 mod chat;

@@ -7,7 +7,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::retention::bridge_of;
+use super::retention::{application_of, bridge_of};
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
 use crate::keyring::{self, Secrets};
@@ -85,6 +85,9 @@ fn is_used(cluster: &Cluster, secrets: &Secrets, secret: &Object) -> Option<bool
     }
     if secret.name() == names.backup_certificate() {
         return Some(spec.uses_backups());
+    }
+    if let Some(name) = application_of(cluster, secret) {
+        return Some(spec.application(name).is_some());
     }
 
     let bridge = bridge_of(cluster, secret)?;

@@ -32,6 +32,7 @@ const KEPT: [&str; 10] = [
 
 /// Types that are there only if the spec asks for what they are about.
 const ON_REQUEST: &[&str] = &[
+    "ApplicationsReady",
     "BackupsReady",
     "BackupsVerified",
     "ErasurePending",

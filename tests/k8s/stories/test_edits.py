@@ -1,11 +1,16 @@
 """Wrong edits of the manifest are applied and reverted, and nothing is missing; a restore undoes no edit."""
 
+import base64
+import http.client
 import json
+import socket
+import ssl
+import urllib.parse
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
 import pytest
-from chatting import DIRECT, DOMAIN, connect, exchange
+from chatting import DIRECT, DOMAIN, STEP, connect, exchange
 from clusters import CHANGE, Cluster
 from raw_client.blocking import Connection
 from raw_client.protocol import Refused
@@ -125,6 +130,25 @@ def test_a_reverted_edit_loses_nothing(cluster: Cluster, edit: Callable[[Cluster
     if pending(cluster):
         cluster.xmpp("erasure", "now", "--all")
     assert readable(cluster) == EVERYTHING
+
+
+def test_the_hook_in_an_applications_secret_survives_a_reverted_typo(cluster: Cluster) -> None:
+    def declare(name: str) -> None:
+        cluster.change(applications=[{"name": name, "postTo": f"bob@{DOMAIN}"}])
+        eventually(lambda: [it["application"]["name"] for it in cluster.xmpp("app", "list")] == [name], f"{name} exists", within=CHANGE)
+
+    declare("alerts")
+    secret = cluster.bed.read("secret", "xmpp-app-alerts", namespace=cluster.namespace)["data"]
+    url = urllib.parse.urlsplit(base64.b64decode(secret["url"]).decode())
+    trust = ssl.create_default_context(cadata=base64.b64decode(secret["ca.crt"]).decode())
+
+    for name, status in (("alrets", 401), ("alerts", 200)):
+        declare(name)
+        with cluster.bed.port(cluster.namespace, "pod/xmpp-0", url.port) as port, closing(http.client.HTTPConnection(url.netloc)) as web:
+            web.sock = trust.wrap_socket(socket.create_connection(("127.0.0.1", port), STEP), server_hostname=url.hostname)
+            web.request("POST", url.path, '{"text": "Disk full"}')
+            assert web.getresponse().status == status
+    cluster.change(applications=None)
 
 
 def test_limits_and_budgets_follow_the_manifest_and_a_faulty_directory_is_not_applied(cluster: Cluster) -> None:

@@ -926,6 +926,15 @@ spec:
     - port: 8053
       protocol: UDP
   - ports:
+    - port: 8080
+      protocol: TCP
+  - ports:
+    - protocol: TCP
+    to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: shop
+  - ports:
     - port: 5269
       protocol: TCP
     - port: 5270

@@ -110,7 +110,8 @@ fn finding(picture: &Picture, condition: &Condition) -> Finding {
 
 fn severity(kind: &str) -> Severity {
     match kind {
-        "BridgeResourcesReady"
+        "ApplicationsReady"
+        | "BridgeResourcesReady"
         | "CapacityAvailable"
         | "Conflict"
         | "DnsPublished"

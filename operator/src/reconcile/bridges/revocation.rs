@@ -87,8 +87,8 @@ fn advice(secret: &str) -> String {
 }
 
 impl Reconciler {
-    /// *Writes.* Deletes the Secrets of a bridge that the cluster no longer has.
-    pub(super) async fn discard(&self, secrets: &[&Object]) -> Result<(), String> {
+    /// *Writes.* Deletes revoked Secrets, whose values the cluster no longer accepts.
+    pub(in crate::reconcile) async fn discard(&self, secrets: &[&Object]) -> Result<(), String> {
         for secret in secrets {
             let (meta, name) = (&secret.0["metadata"], secret.name());
             if !meta["deletionTimestamp"].is_null() {

@@ -206,6 +206,7 @@ groups:
   - at: {clients.webSocket: {}}
     given: {enabled: true, httpRoute: {parentRefs: [{name: public}]}}
     rows:
+      exposeApi: All
       httpRoute.host: web.example.test
       httpRoute.parentRefs.0.name: other
       httpRoute.parentRefs.0.namespace: other
@@ -498,3 +499,29 @@ groups:
   - at: {web: {}}
     given: {adminsFrom: {secretRef: {name: ann}}}
     rows: {adminsFrom.secretRef.name: bob, readOnlyFrom.secretRef.name: bob}
+
+  # Applications
+  - at: {applications.0: {clients.webSocket: {enabled: true}}}
+    level: 7
+    given:
+      name: shop
+      events: ["room.*"]
+      webhook: {url: "https://shop.example.test", ca: {secretRef: {name: tls1}}, authorizationRef: {name: one}}
+    rows:
+      name: other
+      scopes: [send]
+      domains: [example.test]
+      user: robot
+      postTo: juliet@example.test
+      requestsPerSecond: 5
+      events: ["*"]
+      webhook.url: http://backend:8080
+      webhook.format: event_sync
+      webhook.ca.secretRef.name: tls2
+      webhook.ca.secretRef.key: other.crt
+      webhook.authorizationRef.name: two
+      webhook.authorizationRef.key: b
+  - at: {applications.0: {}}
+    level: 7
+    given: {name: shop, events: ["*"], webhook: {url: "https://shop.example.test", ca: {configMapRef: {name: tls1}}}}
+    rows: {webhook.ca.configMapRef.name: tls2, webhook.ca.configMapRef.key: other.crt}

@@ -98,6 +98,7 @@ async fn answer(
     let target = json!(target.ok().map(|it| it.to_string()));
     let places = [
         &fields["name"],
+        &fields["application"]["name"],
         &fields["domain"]["name"],
         &fields["domain"],
         &target,

@@ -1,5 +1,6 @@
 //! The replicated state of the member of these tests. Requests change it as they do that of a node, and it notes what they erase.
 
+mod applications;
 mod federation;
 mod users;
 
@@ -9,8 +10,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
-    AdminError, Contacts, DirectoryFault, DirectoryStatus, DomainStatus, ErasureStatus,
-    ErasureTarget, ErrorCode, Federation, JitsiStatus, PendingErasure,
+    AdminError, Application, Contacts, DirectoryFault, DirectoryStatus, DomainStatus,
+    ErasureStatus, ErasureTarget, ErrorCode, Federation, JitsiStatus, PendingErasure,
 };
 use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
 use xmpp_node_api::time::Timestamp;
@@ -43,6 +44,8 @@ pub(in crate::reconcile) struct State {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(in crate::reconcile) struct Settings {
     bridges: BTreeMap<String, Value>,
+    /// Each with its tokens.
+    pub(in crate::reconcile) applications: BTreeMap<String, (Application, Vec<String>)>,
     pub(in crate::reconcile) passwords: BTreeMap<String, Value>,
     pub(in crate::reconcile) disabled: BTreeSet<String>,
     pub(in crate::reconcile) domains: BTreeMap<String, Value>,
@@ -74,6 +77,9 @@ impl State {
         if self.refused.contains(&request) {
             return Err(AdminError::new(ErrorCode::Internal, "it is broken"));
         }
+        if request.contains("_application") {
+            return self.answer_for_applications(request, name, fields);
+        }
 
         Ok(match request {
             "status" => json!(self.status()),
@@ -89,6 +95,7 @@ impl State {
                 held.web.values().map(account).collect()
             }
             "list_rooms" => self.rooms(),
+            "show_room" => return Err(AdminError::new(ErrorCode::UnknownRoom, "there is none")),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
             "show_limits" => self.limits(),

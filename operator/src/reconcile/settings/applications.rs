@@ -1,0 +1,289 @@
+//! `spec.applications`: sends the requests of [`crate::settings::applications`].
+//!
+//! The spec owns all applications, so the operator removes any other. An entry with a fault keeps
+//! its previous settings, and affects only [`CONDITION`].
+
+use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
+use xmpp_node_api::status::NodeStatus;
+
+use super::{Results, Run, Setting, State, no_leader};
+use crate::api::Object;
+use crate::crd::{ApplicationSpec, XmppClusterSpec};
+use crate::keyring::applications::Credentials;
+use crate::model::Verdict;
+use crate::observe::{content, is_revoked};
+use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::applications::{Entry, Record, field, put, settings};
+
+const CONDITION: &str = "ApplicationsReady";
+/// The reason of the condition if nothing remains to be done.
+const APPLIED: &str = "Applied";
+/// Key of the cluster's record: the [`Record`].
+const NOTE: &str = "applications";
+
+pub(super) struct Applications {
+    record: Record,
+    /// The names of the applications that this reconciliation has put.
+    sent: Vec<String>,
+}
+
+/// Whether the topic waits for something that the operator does not watch, such as time or a room.
+pub(in crate::reconcile) fn applications_wait(condition: &Verdict) -> bool {
+    condition.kind == CONDITION && condition.reason != APPLIED
+}
+
+impl Setting for Applications {
+    const NAME: &str = "applications";
+    const LEVEL: u16 = 7;
+
+    fn inputs(&self, ctx: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        let asked = ctx.cluster.spec.applications.iter();
+        let revokes = asked.filter_map(|it| secret_of(ctx, it)).any(is_revoked);
+        (!revokes && self.rotating().is_empty()).then_some(0)
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let ctx = run.ctx;
+        let spec = &ctx.cluster.spec;
+        let held = run.request(call::ListApplications {}).await?;
+
+        // Removals come first, because they may make room for the others.
+        for name in held.iter().map(|it| &it.application.name) {
+            if spec.application(name).is_none() && remove(run, name).await? {
+                let note =
+                    format!("removed application {name}, which spec.applications does not list");
+                run.event("ApplicationRemoved", note);
+            }
+        }
+        self.record
+            .retain(|name, _| spec.application(name).is_some());
+
+        for asked in &spec.applications {
+            let held = held.iter().find(|it| it.application.name == asked.name);
+            self.end_overlap(run, &asked.name).await?;
+            match secret_of(ctx, asked) {
+                Some(secret) if is_revoked(secret) => {
+                    self.record.remove(&asked.name);
+                    revoke(run, secret, held).await?;
+                }
+                Some(secret) => self.put(run, asked, secret, held).await?,
+                None => {
+                    let what = "its Secret was not created: see the condition Reconciled";
+                    run.fail("SecretMissing", format!("{}: {what}", field(&asked.name)))?;
+                }
+            }
+        }
+
+        run.note(NOTE, (!self.record.is_empty()).then_some(&self.record))
+            .await?;
+        let held = match self.sent.is_empty() {
+            true => held,
+            false => self.remember_results(run).await?,
+        };
+        check_rooms(run, &held).await
+    }
+
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        let spec = &ctx.cluster.spec;
+        if spec.applications.is_empty() && !matches!(state, State::Failed(_)) {
+            return;
+        }
+
+        let calls = |it: &&ApplicationSpec| it.post_to.is_some() || !it.scopes.is_empty();
+        let unserved = spec.applications.iter().find(calls);
+        let rotating = self.rotating().join(", ");
+        let (holds, text) = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
+            (_, Some(asked)) => {
+                let what = "needs the HTTPS port: enable spec.clients and spec.clients.webSocket";
+                (
+                    Some(false),
+                    ("NoPort", format!("{} {what}", field(&asked.name))),
+                )
+            }
+            (State::Failed(fault), _) => (Some(false), fault),
+            (State::NoLeader, _) => (None, no_leader()),
+            (State::TooEarly(_), _) => {
+                let message = "spec.applications requires cluster level 7: upgrade all members to \
+                               release 0.5.0 or later";
+                (Some(false), ("WaitsForLevel", message.to_owned()))
+            }
+            _ if !rotating.is_empty() => {
+                let what = "stay valid for ten minutes after their replacement";
+                (
+                    Some(true),
+                    (
+                        "Rotating",
+                        format!("the previous credentials of {rotating} {what}"),
+                    ),
+                )
+            }
+            _ => (Some(true), (APPLIED, applied(spec))),
+        };
+        results.set(CONDITION, holds, text);
+    }
+}
+
+impl Applications {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Self {
+        Self {
+            record: ctx.noted(NOTE).unwrap_or_default(),
+            sent: Vec::new(),
+        }
+    }
+
+    fn rotating(&self) -> Vec<&str> {
+        let all = self.record.iter();
+        all.filter_map(|(name, it)| it.rotating_since.map(|_| name.as_str()))
+            .collect()
+    }
+
+    /// A request of its own, so that a fault in the spec does not prolong an old token.
+    async fn end_overlap(&mut self, run: &mut Run<'_>, name: &str) -> Result<()> {
+        let entry = self.record.get_mut(name);
+        if let Some(entry) = entry.filter(|it| it.overlap_has_ended(run.ctx.now)) {
+            let retire = Request::RetireApplicationToken {
+                name: name.to_owned(),
+            };
+            if run.send(&field(name), &retire).await? {
+                entry.rotating_since = None;
+            }
+        }
+        Ok(())
+    }
+
+    async fn put(
+        &mut self,
+        run: &mut Run<'_>,
+        asked: &ApplicationSpec,
+        secret: &Object,
+        held: Option<&ApplicationState>,
+    ) -> Result<()> {
+        let (name, at) = (&asked.name, field(&asked.name));
+        let credentials = match Credentials::read(&content(secret)) {
+            Ok(credentials) => credentials,
+            Err(key) => {
+                let fix = "add it, or delete the Secret to get new credentials";
+                let message = format!("{at}: Secret {} has no key {key}: {fix}", secret.name());
+                return run.fail("SecretIncomplete", message);
+            }
+        };
+        let entry = Entry::after(self.record.get(name), &credentials, run.ctx.now);
+
+        let wanted = settings(asked, &run.ctx.observed.secrets);
+        let wanted = wanted.map_err(|fault| run.faults.push(fault)).ok();
+        // The back end already reads new credentials, so they must work despite a faulty entry.
+        let fallback = held.filter(|_| self.record.get(name) != Some(&entry));
+        let fallback = fallback.map(|it| it.application.clone());
+
+        for application in wanted.into_iter().chain(fallback) {
+            let request = put(application, &credentials, entry.rotating_since.is_some());
+            let is_untouched =
+                held.is_some_and(|it| run.remembers(&result_slot(name), &result(it)));
+            if !(is_untouched && run.remembers(name, &request)) {
+                if !run.send(&at, &request).await? {
+                    continue;
+                }
+                run.remember(name, &request);
+                self.sent.push(name.clone());
+            }
+
+            self.record.insert(name.clone(), entry);
+            break;
+        }
+        Ok(())
+    }
+
+    /// The cluster completes addresses and hides secrets, so its answers cannot be compared with the
+    /// spec, only with its earlier answers.
+    async fn remember_results(&self, run: &mut Run<'_>) -> Result<Vec<ApplicationState>> {
+        let all = run.request(call::ListApplications {}).await?;
+        for held in &all {
+            if self.sent.contains(&held.application.name) {
+                run.remember(&result_slot(&held.application.name), &result(held));
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// Events without texts are no fault, since a back end may need only their addresses.
+fn applied(spec: &XmppClusterSpec) -> String {
+    let mut events = spec.applications.iter().flat_map(|it| &it.events);
+    let has_messages = events.any(|it| it == "*" || it.starts_with("message."));
+    let has_archive = spec.chat.iter().any(|it| it.archive != Some(false));
+
+    let caveat = match has_messages && !has_archive {
+        true => ", but events lack the texts of messages: enable the archive with spec.chat",
+        false => "",
+    };
+    format!("the applications match the spec{caveat}")
+}
+
+/// Reports a hook without its room. The cluster accepts one, since the room may be created later.
+async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()> {
+    for Application { name, post_to, .. } in held.iter().map(|it| &it.application) {
+        let asked = run.ctx.cluster.spec.application(name);
+        let names_room = asked.is_some_and(|it| it.post_to.iter().any(|to| !to.contains('@')));
+        let Some(room) = post_to.as_ref().filter(|_| names_room) else {
+            continue;
+        };
+
+        let refusal = run
+            .refusal(&Request::ShowRoom { name: room.clone() })
+            .await?;
+        if refusal.is_some_and(|it| it.code == ErrorCode::UnknownRoom) {
+            let fix = format!("correct the name, or run `kubectl xmpp room add {room}`");
+            return run.fail(
+                "RoomMissing",
+                format!("{}.postTo: the room does not exist: {fix}", field(name)),
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Ends the credentials in a Secret, and deletes it. The next reconciliation generates another.
+async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationState>) -> Result<()> {
+    let marker = (secret.uid(), &secret.0["data"]);
+    if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
+        // With credentials that nobody knows, its events are still recorded.
+        let name = &held.application.name;
+        let lock = put(held.application.clone(), &Credentials::generate()?, false);
+        if run.refusal(&lock).await?.is_some() && !remove(run, name).await? {
+            return Ok(());
+        }
+
+        run.changed = true;
+        run.remember(name, &marker);
+        run.event(
+            "ApplicationRevoked",
+            format!("revoked the credentials of application {name}"),
+        );
+    }
+
+    match run.reconciler.discard(&[secret]).await {
+        Ok(()) => Ok(()),
+        Err(message) => run.fail("SecretRevoked", message),
+    }
+}
+
+async fn remove(run: &mut Run<'_>, name: &str) -> Result<bool> {
+    let request = Request::RemoveApplication {
+        name: name.to_owned(),
+    };
+    run.send(&field(name), &request).await
+}
+
+fn secret_of<'a>(ctx: &'a ReconcileContext<'_>, asked: &ApplicationSpec) -> Option<&'a Object> {
+    ctx.observed
+        .object("Secret", &ctx.cluster.names.application(&asked.name))
+}
+
+fn result_slot(name: &str) -> String {
+    format!("{name}/result")
+}
+
+/// What requests determine, without the progress of the webhook.
+const fn result(held: &ApplicationState) -> (&Application, bool) {
+    (&held.application, held.rotating)
+}

@@ -1,0 +1,112 @@
+//! Turns `spec.applications` into requests, and times the rotation of credentials. Pure.
+//!
+//! New credentials in a Secret are added beside the previous ones, which end after [`OVERLAP`]. At
+//! any other time the cluster gets only those of the Secret, so a restore revives no old token.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
+
+use super::bridges::OVERLAP;
+use super::domains::Fault;
+use crate::crd::{ApplicationSpec, WebhookSpec};
+use crate::keyring::applications::Credentials;
+use crate::keyring::{self, Secrets};
+
+/// The credentials that the cluster has accepted, by the name of the application.
+pub(crate) type Record = BTreeMap<String, Entry>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Entry {
+    fingerprint: String,
+    /// Since when the previous credentials have been valid beside them, in Unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rotating_since: Option<i64>,
+}
+
+impl Entry {
+    /// The entry that follows `old` once the cluster has accepted these credentials.
+    pub(crate) fn after(old: Option<&Self>, credentials: &Credentials, now: Timestamp) -> Self {
+        let fingerprint = credentials.fingerprint();
+        let rotating_since = old.and_then(|old| match old.fingerprint == fingerprint {
+            true => old.rotating_since,
+            false => Some(now.as_second()),
+        });
+        Self {
+            fingerprint,
+            rotating_since,
+        }
+    }
+
+    /// Whether the previous credentials are due to end.
+    pub(crate) fn overlap_has_ended(&self, now: Timestamp) -> bool {
+        let since = self.rotating_since;
+        since.is_some_and(|it| now.as_second().abs_diff(it) >= OVERLAP.as_secs())
+    }
+}
+
+/// The name of an application's entry in messages.
+pub(crate) fn field(name: &str) -> String {
+    format!("spec.applications[{name}]")
+}
+
+/// The settings of an application. None is left to keep its value, so that deleting a field resets it.
+pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<Application, Fault> {
+    let at = format!("{}.webhook", field(&asked.name));
+    let receiver = asked.webhook.as_ref().map(|it| webhook(&at, it, secrets));
+
+    Ok(Application {
+        name: asked.name.clone(),
+        scopes: asked.scopes.clone(),
+        domains: asked.domains.clone(),
+        user: Some(asked.user.clone().unwrap_or_default()),
+        post_to: asked.post_to.clone(),
+        requests_per_second: asked.requests_per_second.map(i32::unsigned_abs),
+        events: asked.events.clone(),
+        webhook: receiver.transpose()?,
+    })
+}
+
+fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, Fault> {
+    let ca = asked.ca.as_ref().map(|given| {
+        let (kind, name, _) = given.place();
+        keyring::read_ca(given, secrets)
+            .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
+    });
+
+    let authorization = asked.authorization_ref.as_ref().map(|given| {
+        let at = format!("{at}.authorizationRef: Secret {}", given.name);
+        let data = secrets.given.get(&given.name).and_then(Option::as_ref);
+        keyring::content(data, given.key.as_deref().unwrap_or("secret"))
+            .map(|it| String::from_utf8_lossy(it).trim().to_owned())
+            .map_err(|(reason, what)| (reason, format!("{at}: {what}")))
+    });
+
+    Ok(Webhook {
+        url: asked.url.clone(),
+        format: asked.format.unwrap_or_default(),
+        ca: ca.transpose()?,
+        authorization: Some(Secret::new(authorization.transpose()?.unwrap_or_default())),
+        secrets: None,
+    })
+}
+
+/// The request that gives an application these settings and credentials.
+pub(crate) fn put(
+    mut settings: Application,
+    credentials: &Credentials,
+    keep_previous: bool,
+) -> Request {
+    if let Some(webhook) = &mut settings.webhook {
+        webhook.secrets = Some(vec![credentials.signing_secret.clone()]);
+    }
+
+    Request::PutApplication {
+        application: Box::new(settings),
+        tokens: Some(vec![credentials.token.clone()]),
+        keep_previous,
+    }
+}
