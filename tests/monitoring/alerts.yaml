@@ -497,3 +497,20 @@ tests:
             exp_annotations:
               summary: The verification of the backups of the XMPP cluster xmpp has failed or is overdue.
               runbook_url: how-to/monitoring.md#xmppbackupunverified
+  # A member that is not ready does not learn of deliveries.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0"}', values: 1x30}
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-1"}', values: 0x30}
+      - {series: 'xmpp_webhook_oldest_event_age_seconds{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop"}', values: 0+60x15 0x14}
+      - {series: 'xmpp_webhook_oldest_event_age_seconds{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-1", application="shop"}', values: 0+60x30}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: XmppWebhookBehind}
+      - eval_time: 12m
+        alertname: XmppWebhookBehind
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, application: shop, severity: warning}
+            exp_annotations:
+              summary: The webhook of application shop in the XMPP cluster xmpp is behind.
+              runbook_url: how-to/monitoring.md#xmppwebhookbehind
+      - {eval_time: 20m, alertname: XmppWebhookBehind}

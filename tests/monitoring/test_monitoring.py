@@ -33,6 +33,8 @@ RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
 UNUSED = {"xmpp_directory_failing", "xmpp_acme_failing", "xmpp_acme_certificate_expiry_seconds", "xmpp_domain_certificate_expiry_seconds"}
 #: Nor has it backups.
 UNUSED |= {"xmpp_backup_deadline_timestamp_seconds", "xmpp_backup_failing"}
+#: Nor webhooks.
+UNUSED |= {"xmpp_webhook_oldest_event_age_seconds"}
 #: Jitsi is set up in the demo, and none of its programs runs.
 FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.

@@ -200,6 +200,13 @@ groups:
         annotations:
           summary: More than a fifth of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} have failed to authenticate ({{ $labels.cause }}).
           runbook_url: how-to/monitoring.md#xmppfederationauthenticationfails
+      - alert: XmppWebhookBehind
+        expr: max by (namespace, xmpp_cluster, application) (xmpp_webhook_oldest_event_age_seconds and ignoring (application) xmpp_ready == 1) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The webhook of application {{ $labels.application }} in the XMPP cluster {{ $labels.xmpp_cluster }} is behind.
+          runbook_url: how-to/monitoring.md#xmppwebhookbehind
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m

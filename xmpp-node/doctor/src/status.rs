@@ -17,6 +17,7 @@ mod overridden;
 mod readiness;
 mod size;
 mod store;
+mod webhooks;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
@@ -46,6 +47,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(apps::refused_push(status));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
+    found.extend(webhooks::findings(status, now));
     let federation = status.federation.iter();
     found.extend(federation.flat_map(|it| crate::federation::findings(&status.name, it, now)));
     found.extend(jitsi::findings(status));
