@@ -4,6 +4,7 @@
 //! machine affects all servers alike. Each part has a [`Record`] of its own, which is kept as soon
 //! as the part has ended.
 
+mod api;
 mod chat;
 mod conference;
 mod crowds;
@@ -46,7 +47,7 @@ pub struct Plan {
     pub builds: Vec<PathBuf>,
     /// Modes of load.
     pub modes: Vec<Mode>,
-    /// Modes of load in [`Part::Archive`].
+    /// Modes of load in [`Part::Archive`] and [`Part::Api`].
     pub archive_modes: Vec<Mode>,
     /// Modes of load in the parts of [`Part::CROWDS`] that have one, and in those with federation; without any, each has its usual one.
     pub crowd_modes: Vec<Mode>,
@@ -136,6 +137,8 @@ pub enum Part {
     Archive,
     /// The same between two federated servers.
     Federation,
+    /// Archived messages that a back end sends over HTTPS, and the delay of their webhook.
+    Api,
     /// The throughput of one cluster and of two federated ones, each on its own core.
     Clusters,
     /// Archived messages, with and without uploads beside them.
@@ -153,8 +156,8 @@ pub enum Part {
 }
 
 impl Part {
-    /// The parts that measure peers. All but the last two share their servers.
-    pub const WITH_PEERS: [Self; 8] = [
+    /// The parts that measure peers. All but the last three share their servers.
+    pub const WITH_PEERS: [Self; 9] = [
         Self::Rest,
         Self::Login,
         Self::Bridges,
@@ -163,6 +166,7 @@ impl Part {
         Self::Rooms,
         Self::Archive,
         Self::Federation,
+        Self::Api,
     ];
 
     /// The parts that measure both peers and other builds, on servers of their own.
@@ -213,7 +217,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
-        if part.has_builds() || matches!(part, Part::Federation | Part::Clusters) {
+        if part.has_builds() || matches!(part, Part::Federation | Part::Api | Part::Clusters) {
             servers.clear();
             records.add(run_alone(part, (&binary, &builds), plan, say).await?)?;
             continue;
@@ -310,6 +314,7 @@ async fn run_alone(
         Part::Day => day::run(programs, plan, say).await,
         Part::Sizing => sizing::run(programs, plan, say).await,
         Part::Federation => federation::cost(programs.0, plan, say).await,
+        Part::Api => api::run(programs.0, plan, say).await,
         Part::Clusters => federation::growth(programs.0, plan, say).await,
         _ => crowds::run(part, programs, plan, say).await,
     }

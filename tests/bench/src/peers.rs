@@ -36,6 +36,9 @@ pub enum Peer {
     EjabberdCluster,
     /// One ejabberd.
     Ejabberd,
+    /// The same with its HTTP API in place of the port for bridges without TLS.
+    #[value(skip)]
+    EjabberdApi,
     /// One Prosody.
     Prosody,
     /// The same with a write-ahead log for its archive, which no setting of Prosody 0.12 gives.
@@ -53,7 +56,7 @@ impl Peer {
     pub const fn name(self) -> &'static str {
         match self {
             Self::EjabberdCluster => "ejabberd, three nodes",
-            Self::Ejabberd => "ejabberd",
+            Self::Ejabberd | Self::EjabberdApi => "ejabberd",
             Self::Prosody => "Prosody",
             Self::ProsodyWal => "Prosody, WAL",
             Self::Relay => "relay of bytes",
@@ -63,7 +66,7 @@ impl Peer {
 
     pub(crate) const fn package(self) -> Option<&'static str> {
         match self {
-            Self::EjabberdCluster | Self::Ejabberd => Some("ejabberd"),
+            Self::EjabberdCluster | Self::Ejabberd | Self::EjabberdApi => Some("ejabberd"),
             Self::Prosody | Self::ProsodyWal => Some("prosody"),
             Self::Relay | Self::BareLog => None,
         }
@@ -90,14 +93,16 @@ impl Peer {
         let mut nodes = Vec::new();
         // All nodes have the same ports, each on its own address.
         let [tls, plain, client, distribution, sql] = free_ports()?;
-        let database = match archives && self == Self::Ejabberd {
+        let database = match archives && matches!(self, Self::Ejabberd | Self::EjabberdApi) {
             true => Some(Postgresql::start(sql, ejabberd::SCHEMA, company.is_some()).await?),
             false => None,
         };
         let count = match self {
             Self::EjabberdCluster => 3,
             Self::BareLog => 2,
-            Self::Ejabberd | Self::Prosody | Self::ProsodyWal | Self::Relay => 1,
+            Self::Ejabberd | Self::EjabberdApi | Self::Prosody | Self::ProsodyWal | Self::Relay => {
+                1
+            }
         };
         for number in 1..=count {
             let at = |port| SocketAddr::from(([127, 0, 0, number], port));
@@ -113,6 +118,7 @@ impl Peer {
                 ca: &pki.public_ca(),
                 bridges,
                 archives,
+                has_api: self == Self::EjabberdApi,
                 population,
                 company,
                 database: database.as_ref(),
@@ -121,7 +127,7 @@ impl Peer {
             };
             fs::create_dir(site.dir)?;
             let (command, ready) = match self {
-                Self::EjabberdCluster | Self::Ejabberd => (
+                Self::EjabberdCluster | Self::Ejabberd | Self::EjabberdApi => (
                     ejabberd::command(&site, clustered.then_some(distribution))?,
                     ejabberd::READY,
                 ),
@@ -174,6 +180,7 @@ struct Site<'a> {
     ca: &'a Path,
     bridges: &'a [String],
     archives: bool,
+    has_api: bool,
     population: Population,
     company: Option<&'a Company>,
     database: Option<&'a Postgresql>,

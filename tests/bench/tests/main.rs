@@ -109,6 +109,7 @@ fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
     let cases = [
         ("uploads", &["cpu_us", "uploaded_mb"][..]),
         ("federation", &["cpu_us"]),
+        ("api --mode rate:100", &["cpu_us", "webhook_p50_ms"]),
         ("history", &["page_ms", "cold_page_ms", "start_ms"]),
     ];
     let measure = |(part, figures): (&str, &[&str])| {

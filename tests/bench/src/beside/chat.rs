@@ -67,7 +67,7 @@ pub(super) async fn measure(
 }
 
 /// A session for each of some users, on one node after the other.
-async fn sessions(
+pub(super) async fn sessions(
     server: &Server,
     placement: Placement,
     first: usize,
@@ -83,7 +83,7 @@ async fn sessions(
 }
 
 /// The messages in the archives of all these users.
-async fn archived(clients: &mut [(String, Client)]) -> Result<u64> {
+pub(super) async fn archived(clients: &mut [(String, Client)]) -> Result<u64> {
     let mut all = 0;
     for (address, client) in clients {
         all += client.archived().await.context(address.clone())?;

@@ -72,7 +72,10 @@ impl<'a> Turns<'a> {
                     let mut measured = measured.context("it does not end").flatten();
                     // The processes of PostgreSQL share memory, so their sum would be wrong.
                     if let Ok(figures) = &mut measured
-                        && !matches!(self.record.part, Part::Archive | Part::Federation)
+                        && !matches!(
+                            self.record.part,
+                            Part::Archive | Part::Federation | Part::Api
+                        )
                     {
                         let memory = mebibytes(server.memory().sum());
                         figures.entry(Figure::MemoryMib).or_insert(memory);

@@ -42,7 +42,7 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
     if let Some((company, database)) = site.company.zip(site.database) {
         company::load(database, company)?;
     }
-    if site.company.is_some() || site.link.is_some() {
+    if site.company.is_some() || site.link.is_some() || site.has_api {
         // Busy waiting would count as CPU time, and take the cores from PostgreSQL.
         command.args(["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]);
     }
@@ -143,6 +143,9 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         all["sql_username"] = postgresql::NAME.into();
         all["modules"]["mod_mam"] = json!({ "db_type": "sql", "default": "always" });
     }
+    if site.has_api {
+        serve_api(&mut all, site);
+    }
     if let Some(link) = site.link {
         federate(&mut all, site, link);
     }
@@ -150,6 +153,19 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
         company::configure(&mut all);
     }
     Ok(all)
+}
+
+/// Callers on loopback need no credentials, which is the cheapest of ejabberd's checks.
+fn serve_api(all: &mut Value, site: &Site<'_>) {
+    let address = site.ports.plain;
+    all["listen"][1] = json!({
+        "module": "ejabberd_http", "ip": address.ip(), "port": address.port(), "tls": true,
+        "backlog": 128, "request_handlers": { "/api/v1": "mod_http_api" },
+    });
+    all["modules"]["mod_admin_extra"] = json!({});
+    all["api_permissions"] = json!({
+        "back end": { "who": { "ip": "127.0.0.0/8" }, "what": ["send_message", "status"] },
+    });
 }
 
 /// The domains are IP addresses, which the certificate does not name, so ejabberd falls back to dialback.

@@ -32,6 +32,10 @@ pub enum Figure {
     P99Ms,
     /// Their 99.9th percentile.
     P999Ms,
+    /// Median delay from a message to its webhook.
+    WebhookP50Ms,
+    /// Its 99th percentile.
+    WebhookP99Ms,
     /// The part of the time in which the host let the virtual machine wait.
     StealPercent,
     /// Received messages a second in window mode.
@@ -110,6 +114,8 @@ impl Figure {
             Self::P50Ms => "p50 ms",
             Self::P99Ms => "p99 ms",
             Self::P999Ms => "p999 ms",
+            Self::WebhookP50Ms => "webhook p50 ms",
+            Self::WebhookP99Ms => "webhook p99 ms",
             Self::StealPercent => "% steal time",
             Self::MostPerSecond => "max deliveries/s",
             Self::GapMs => "longest gap ms",

@@ -82,7 +82,10 @@ pub(super) fn circumstances(record: &Record) -> String {
         }
         _ => facts.push(format!("{rounds} x {seconds} s")),
     }
-    if matches!(record.part, Part::Chatter | Part::Busy | Part::Feed) {
+    if matches!(
+        record.part,
+        Part::Chatter | Part::Busy | Part::Feed | Part::Api
+    ) {
         facts.push(format!("messages of {bytes} bytes"));
     }
     if matches!(
@@ -219,6 +222,14 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             "The load of the comparison with an archive, but the users of each pair are at two federated servers of the same kind. For\n\
              this server, these are two clusters of three nodes. Both sides archive each message, and the CPU time is that of both with\n\
              their databases. At `rate:100` messages travel singly, and with a window they travel in bursts.",
+            &[],
+        ),
+        Part::Api => (
+            "The HTTP API",
+            "A back end calls `send_message` over open HTTPS connections to all nodes, from and to twenty connected users. Archives and\n\
+             CPU time are as in the comparison with an archive. This server checks a token and an idempotency key for each request,\n\
+             whereas ejabberd trusts the address. With a webhook, this server also posts `message.created` to a receiver on loopback.\n\
+             Delays count from the time at which a request was due. `window:4` means four connections for each user.",
             &[],
         ),
         Part::Clusters => (

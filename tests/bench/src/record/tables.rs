@@ -20,6 +20,7 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Builds => &[Figure::CpuUs, Figure::P50Ms],
         Part::Archive
         | Part::Federation
+        | Part::Api
         | Part::Chatter
         | Part::Busy
         | Part::Feed
