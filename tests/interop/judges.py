@@ -58,6 +58,7 @@ JUDGES = {
     "biboumi": (lambda: debian("biboumi"), "C++", "an unmodified IRC gateway behind the sidecar, including failover and leader changes"),
     "slidge": (slidge, "Python", "unmodified gateways behind the sidecar: registration, chats, failover and leader changes"),
     "openapi-spec-validator": (lambda: python("openapi-spec-validator"), "Python", "validity of the OpenAPI file; jsonschema validates real responses against it"),
+    "Alertmanager": (lambda: debian("prometheus-alertmanager"), "Go", "an alert to a private room, through the incoming hook in Slack's format"),
     "testssl.sh": (lambda: debian("testssl.sh"), "", "TLS security of the client ports"),
     "sslscan": (lambda: debian("sslscan"), "", "TLS versions and ciphers"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "client SRV records, and STARTTLS and direct TLS connections to each node"),
