@@ -35,7 +35,11 @@ def jitsi(test="test_jitsi.py"):
 
 
 def slidge():
-    return re.search(r"^slidge==(\S+)", (HERE / "bots/slidge/requirements.txt").read_text(), re.MULTILINE)[1]
+    return pinned("slidge", "slidge")
+
+
+def pinned(package, folder):
+    return re.search(rf"^{package}==(\S+)", (HERE / "bots" / folder / "requirements.txt").read_text(), re.MULTILINE)[1]
 
 
 def debian(package):
@@ -59,6 +63,8 @@ JUDGES = {
     "slidge": (slidge, "Python", "unmodified gateways behind the sidecar: registration, chats, failover and leader changes"),
     "openapi-spec-validator": (lambda: python("openapi-spec-validator"), "Python", "validity of the OpenAPI file; jsonschema validates real responses against it"),
     "Alertmanager": (lambda: debian("prometheus-alertmanager"), "Go", "an alert to a private room, through the incoming hook in Slack's format"),
+    "schemathesis": (lambda: pinned("schemathesis", "openapi"), "Python", "generated valid and invalid requests to the application API"),
+    "openapi-python-client": (lambda: pinned("openapi-python-client", "openapi"), "Python", "a client generated from the application API's OpenAPI file"),
     "testssl.sh": (lambda: debian("testssl.sh"), "", "TLS security of the client ports"),
     "sslscan": (lambda: debian("sslscan"), "", "TLS versions and ciphers"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "client SRV records, and STARTTLS and direct TLS connections to each node"),

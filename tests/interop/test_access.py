@@ -11,7 +11,7 @@ import os
 import pytest
 
 from access.play import play, shorten
-from access.sequences import FEATURES, generate
+from access.sequences import APPLICATION, FEATURES, generate
 from harness import Harness
 from installation import released
 
@@ -58,7 +58,7 @@ def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed:
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 
-    assert {step.split()[0] for steps in FEATURES.values() for step in steps} <= taken
+    assert {step.split()[0] for steps in (*FEATURES.values(), APPLICATION) for step in steps} <= taken
 
 
 @pytest.mark.parametrize("fault", FAULTS)

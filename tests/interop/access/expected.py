@@ -10,6 +10,8 @@ def facts(model: Model) -> Iterator[str]:
     state = model.state
     yield from (f"link {it} works" for it in state.links())
     yield from (f"{it} is the server's contact" for it in state.lists["contacts"])
+    for token in state.application.tokens if state.application else ():
+        yield from _of_application(state, token)
 
     for name in NAMES:
         secrets = [secret for secret, works in model.logins(name).items() if works]
@@ -19,6 +21,21 @@ def facts(model: Model) -> Iterator[str]:
         if name in state.accounts:
             yield from _of_devices(state, name, can_resume=bool(secrets))
             yield from _of_push(state, name)
+
+
+def _of_application(state: State, token: str) -> Iterator[str]:
+    application, board = state.application, state.rooms["board"]
+    yield f"{token} is valid"
+
+    for name, account in state.accounts.items():
+        if application.scope == "history":
+            yield f"{token} reads the history of {name}"
+        elif not account.reasons and (application.scope == "send_as" or name == application.user):
+            yield f"{token} sends as {name}"
+
+            is_inside = any("board" in account.devices[key].rooms for key in account.having(SESSIONS))
+            if (is_inside or board.may_enter(name)) and board.may_speak(name):
+                yield f"{token} speaks in board as {name}"
 
 
 def _of_new_session(state: State, name: str) -> Iterator[str]:

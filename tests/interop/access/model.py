@@ -4,7 +4,7 @@ from copy import deepcopy
 
 from . import model_directory, model_import
 from .model_directory import Entry
-from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Devices, Room, State, require
+from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Application, Devices, Room, State, require
 
 REFUSED = "refused"
 
@@ -136,6 +136,7 @@ class Model:
             if name in names:
                 names.add(new)
 
+        state.pass_application(name, new)
         state.forget(name)
         state.accounts[new] = account
         account.end(SESSIONS | PUSH | BEARER)
@@ -154,7 +155,7 @@ class Model:
         if is_banned:
             hall.affiliate(EVERYBODY, "outcast")
 
-        self.state.directory, self.state.invitations = None, {}
+        self.state.directory, self.state.application, self.state.invitations = None, None, {}
         self.state.rooms["board"] = Room(settings={"members_only", "archived"})
 
     # Erasures
@@ -268,6 +269,26 @@ class Model:
         for account in self.state.accounts.values():
             for devices in account.devices.values():
                 devices.rooms.discard("board")
+
+    # Applications
+
+    def put_application(self, user: str, scope: str, token: str) -> None:
+        self._account(user)
+        self.state.application = Application(user, scope, self.state.application.tokens if self.state.application else [token])
+
+    def rotate_token(self, token: str) -> str | None:
+        require(self.state.application)
+        if len(self.state.application.tokens) > 1:
+            return REFUSED
+        self.state.application.tokens.append(token)
+
+    def retire_token(self) -> None:
+        require(self.state.application and len(self.state.application.tokens) > 1)
+        del self.state.application.tokens[0]
+
+    def remove_application(self) -> None:
+        require(self.state.application)
+        self.state.application = None
 
     # Imports and backups
 

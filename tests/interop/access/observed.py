@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 
 from raw_client.protocol import Silence, Unexpected
 
-from .app import HOST, NOTARY, PUBSUB, SERVICES, App, address, form
+from .app import APP_SERVER, HOST, NOTARY, PUBSUB, SERVICES, App, address, form
 from .state import NAMES, ROOMS
 from .world import World
 
@@ -33,6 +33,8 @@ def facts(world: World) -> Iterator[str]:
             if app := world.authenticated(name, secret):
                 yield f"{name} logs in with {secret}"
                 yield from _of_new_session(app, name, text)
+
+    yield from _of_applications(world)
 
     # The next step must find the phones asleep.
     world.sessions()
@@ -113,8 +115,9 @@ def _of_tokens_and_links(world: World) -> Iterator[str]:
 
 def _of_applications(world: World) -> Iterator[str]:
     for token, back_end in world.back_ends.items():
-        with closing(world.web.connect(back_end.url)[0]) as connection:
-            yield from _of_token(connection, token, back_end.token)
+        if back_end.status("find_messages", owner=HOST) != 403:
+            continue
+        yield f"{token} is valid"
 
 
 def _of_token(connection: HTTPConnection, token: str, secret: str) -> Iterator[str]:
@@ -132,7 +135,8 @@ def _of_token(connection: HTTPConnection, token: str, secret: str) -> Iterator[s
         if status("find_messages", {"owner": name}) == 200:
             yield f"{token} reads the history of {name}"
         for to, deed in (f"sink@{APP_SERVER}", "sends"), *((address(it), f"speaks in {it}") for it in ROOMS):
-            if status("send_message", {"from": name, "to": to, "text": "from the API"}) == 200:
+            # A body would cause a delayed notification, which the next step would count.
+            if status("send_message", {"from": name, "to": to, "text": "", "xml": "<word xmlns='urn:example'/>"}) == 200:
                 yield f"{token} {deed} as {name}"
 
 

@@ -60,6 +60,8 @@ FEATURES = {
 }
 #: Without these, a sequence would soon have no access left to lose.
 RENEWALS = {"add {name} {password}": 10, "enable {name}": 4, "connect {name} {new_devices}": 0.7}
+#: These come between the other steps, with dice of their own, because they change no user's rights.
+APPLICATION = {"put_application {name} {scope} {token}": 3, "rotate_token {token}": 2, "retire_token": 3, "remove_application": 1}
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -80,6 +82,21 @@ def generate(seed: int, length: int) -> list[str]:
         with suppress(Inapplicable):
             model.take(step)
             steps.append(step)
+    return _with_application(steps, random.Random(seed), user)
+
+
+def _with_application(others: list[str], dice: random.Random, user: str) -> list[str]:
+    model, steps = Model(), []
+    for number, other in enumerate(others):
+        (pattern,) = dice.choices(list(APPLICATION), list(APPLICATION.values()))
+        scope = dice.choice(["send", "send", "send_as", "history"])
+        own = pattern.format(name=dice.choice([*NAMES, user, user]), scope=scope, token=f"t{number}")
+
+        is_due = not model.state.application or dice.random() < 0.2
+        for step in [own, other] if is_due else [other]:
+            with suppress(Inapplicable):
+                model.take(step)
+                steps.append(step)
     return steps
 
 

@@ -140,6 +140,16 @@ class Room:
 
 
 @dataclass
+class Application:
+    """The back end of the tenant."""
+
+    user: str | None
+    scope: str
+    #: The valid tokens, oldest first.
+    tokens: list[str]
+
+
+@dataclass
 class State:
     """What the cluster stores, and so what a backup contains."""
 
@@ -152,6 +162,7 @@ class State:
     #: The names that have lost an account.
     freed: set[str] = field(default_factory=set)
     directory: str | None = None
+    application: Application | None = None
     #: The source's last value of each entry, and the rights that imports have taken away.
     imported: dict[str, object] = field(default_factory=dict)
     withdrawn: set[str] = field(default_factory=set)
@@ -162,11 +173,16 @@ class State:
     def forget(self, name: str) -> None:
         if self.accounts.pop(name, None):
             self.freed.add(name)
+        self.pass_application(name, None)
         self.invitations = {key: it for key, it in self.invitations.items() if it != name}
         for names in *self.lists.values(), *self.service_lists():
             names.discard(name)
         for room in self.rooms.values():
             room.affiliate(name, "none")
+
+    def pass_application(self, name: str, successor: str | None) -> None:
+        if self.application and self.application.user == name:
+            self.application.user = successor
 
     def is_taken(self, name: str) -> bool:
         """Whether an invitee cannot choose this name."""

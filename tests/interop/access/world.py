@@ -7,6 +7,7 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from pathlib import Path
 
+from application_api import BackEnd
 from harness import wait_until
 
 from . import source
@@ -40,6 +41,7 @@ class World(Deployment):
         self.model, self.directories = model, Directories(self.cluster, model.entries, stack)
         self.held: dict[str, Held] = {}
         self.links: dict[str, str] = {}
+        self.back_ends: dict[str, BackEnd] = {}
 
         self._add_tenant()
         self.ask("put_room_service", domain=SERVICES["hall"], owners=[HOST])
@@ -248,6 +250,26 @@ class World(Deployment):
         self.ask("put_room_service", **service | {"owners": []})
         self.ask("set_room", name=address("board"), affiliations=FOUNDER | {HOST: "none"})
         self.ask("put_room_service", **service)
+
+    # Applications
+
+    def put_application(self, user: str, scope: str, token: str) -> None:
+        # It has no rooms outside of the tenant's domain, so it ends with the tenant.
+        settings = {"name": "shop", "user": user, "scopes": [scope], "domains": [TENANT, SERVICES["board"]], "requests_per_second": 10_000}
+        if secret := self.ask("put_application", application=settings).get("token"):
+            self.back_ends[token] = BackEnd(self.node, secret)
+
+    def rotate_token(self, token: str) -> str | None:
+        status, answer = self.node.exchange("rotate_application", {"name": "shop"})
+        if status == 409:
+            return REFUSED
+        self.back_ends[token] = BackEnd(self.node, answer["token"])
+
+    def retire_token(self) -> None:
+        self.ask("retire_application_token", name="shop")
+
+    def remove_application(self) -> None:
+        self.ask("remove_application", name="shop")
 
     # Imports and backups
 

@@ -1,5 +1,7 @@
 //! `docs/openapi.json` is generated from the types of the admin API. `XMPP_WRITE_DOCUMENTS=1` writes it.
 
+mod applications;
+
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, ensure};
@@ -11,17 +13,19 @@ use xmpp_node_api::status::NodeStatus;
 
 use super::{read, root};
 
-const FILE: &str = "docs/openapi.json";
-
 #[test]
 fn the_openapi_file_is_up_to_date() -> Result<()> {
-    let text = serde_json::to_string_pretty(&document()?)? + "\n";
+    compare("docs/openapi.json", &document()?)
+}
+
+fn compare(file: &str, document: &Value) -> Result<()> {
+    let text = serde_json::to_string_pretty(document)? + "\n";
     if std::env::var_os("XMPP_WRITE_DOCUMENTS").is_some() {
-        std::fs::write(root().join(FILE), &text)?;
+        std::fs::write(root().join(file), &text)?;
     }
     ensure!(
-        read(FILE)? == text,
-        "{FILE} is out of date: `make fix` writes it"
+        read(file)? == text,
+        "{file} is out of date: `make fix` writes it"
     );
     Ok(())
 }

@@ -151,7 +151,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme archive contact_addresses devices erasure federation invitations jitsi muc origins password pep push shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts)
+    among!(abuse accounts acme applications archive contact_addresses devices erasure federation invitations jitsi muc origins password pep push roster shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

@@ -806,7 +806,7 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [events::position(after)],
         object: [name], change: [format!("after={after}")];
-    /// Adds an application or replaces its settings. Identical settings cause no change.
+    /// Adds an application or replaces its settings.
     #[cfg(feature = "v0_5")]
     "put_application" PutApplication {
         /// The settings.

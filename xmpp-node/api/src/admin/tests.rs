@@ -281,7 +281,6 @@ fn the_tag_of_every_request_is_its_name() {
         },
         #[cfg(feature = "v0_5")]
         Request::PutApplication {
-            keep_previous: false,
             application: Box::default(),
             tokens: None,
             keep_previous: false,

@@ -214,14 +214,17 @@ impl Module for Applications {
 
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        let Fact::Manages(name, domain) = fact else {
-            return false;
-        };
-
-        get(router, name).is_some_and(|it| {
-            it.covers(router, domain)
-                || it.domains.is_empty() && router.holds(Fact::Conferences(domain))
-        })
+        match fact {
+            Fact::Manages(name, domain) => get(router, name).is_some_and(|it| {
+                it.covers(router, domain)
+                    || it.domains.is_empty() && router.holds(Fact::Conferences(domain))
+            }),
+            Fact::Unattended(user) => {
+                let mut users = all(router).filter_map(|it| it.user.as_ref());
+                users.any(|it| it.as_str() == user.as_str()) && has_no_login(router, user)
+            }
+            _ => false,
+        }
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
@@ -263,10 +266,8 @@ fn put(
         provide_user(cx, user, adopts_user, most_users)?;
     }
 
-    if get(cx, &new.name) != Some(&new) {
-        events::put(cx, &new.name, events)?;
-        save(cx, new);
-    }
+    events::put(cx, &new.name, events)?;
+    save(cx, new);
     Ok(())
 }
 

@@ -40,21 +40,17 @@ impl Node {
         }
 
         if let Some(tokens) = tokens {
-            let new: Vec<_> = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
-            let previous = application.tokens.iter().rfind(|it| !new.contains(it));
-            let previous = previous.filter(|_| keep_previous && new.len() == 1);
-
-            application.tokens = previous.copied().into_iter().chain(new).collect();
-            application.tokens.dedup();
+            replace_tokens(&mut application, &tokens, keep_previous);
         }
         let token = match application.tokens.is_empty() {
             true => Some(add_token(&mut application)?),
             false => None,
         };
 
+        let adopts_user = wanted.user.as_ref().is_some_and(|it| !it.is_empty());
         let events = self.wanted_events(wanted, keep_previous).await?;
         let state = self
-            .change_application(application, events, wanted.user.is_some())
+            .change_application(application, events, adopts_user)
             .await?;
         Ok(ApplicationState { token, ..state })
     }

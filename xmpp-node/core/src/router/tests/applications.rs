@@ -19,6 +19,7 @@ fn put(application: Application, adopts_user: bool) -> Command<'static> {
     let application = Box::new(application);
     applications::Command::Put {
         application,
+        events: None,
         adopts_user,
         most_users: 99,
     }

@@ -1,0 +1,45 @@
+"""A back end that makes requests with the token of an application."""
+
+import json
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
+
+from harness import Node
+from node import Json
+from uploads import Answer, Web
+
+OPENAPI = Path(__file__).parents[2] / "docs/application-openapi.json"
+SCOPES = ["users", "rooms", "send", "send_as", "history", "events"]
+
+
+@dataclass(frozen=True)
+class BackEnd:
+    node: Node
+    token: str
+
+    @classmethod
+    def add(cls, node: Node, name: str, **settings: object) -> Self:
+        """A new application, by default with a rate limit that no test reaches."""
+        application = {"name": name, "requests_per_second": 100_000} | settings
+        return cls(node, node.ask("put_application", {"application": application})["token"])
+
+    @property
+    def url(self) -> str:
+        return "https://%s:%d" % self.node.websocket
+
+    def raw(self, request: str, body: object, method: str = "POST") -> Answer:
+        return Web(self.node).ask_now(method, f"{self.url}/api/v1/{request}", body=body, Authorization=f"Bearer {self.token}")
+
+    def exchange(self, request: str, **fields: object) -> tuple[int, Json]:
+        answer = self.raw(request, json.dumps(fields).encode())
+        return answer.status, json.loads(answer.body)
+
+    def status(self, request: str, **fields: object) -> int:
+        return self.exchange(request, **fields)[0]
+
+    def ask(self, request: str, **fields: object) -> Json:
+        """The answer to a request that must succeed."""
+        status, answer = self.exchange(request, **fields)
+        assert status == 200, (request, answer)
+        return answer
