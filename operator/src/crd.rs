@@ -353,6 +353,11 @@ pub struct BridgeSpec {
     /// to the same replica. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
+
+    /// Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any user has at its
+    /// domain (XEP-0356), as slidge does. Default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub gateway: bool,
 }
 
 /// A key of a Secret in the same namespace. The operator reads it and never changes it.

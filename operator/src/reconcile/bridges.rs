@@ -195,7 +195,8 @@ impl Pass {
                 None => {
                     let readings = keyring::wanted_secret(cluster, &ctx.observed.secrets, name);
                     let readings = readings.map_err(|message| ("BridgeFaulty", message));
-                    self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
+                    let wanted = self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
+                    wanted.gateway = bridge.gateway;
                 }
                 Some(_) if cluster.spec.assignee(name).is_some() => {}
                 Some(other) => {
@@ -230,7 +231,7 @@ impl Pass {
         readings: Result<Vec<String>, Refusal>,
         limits: Option<&BridgeLimitsSpec>,
         shared: bool,
-    ) {
+    ) -> &mut Wanted {
         let readings = readings.map_err(|fault| self.fault(name, fault));
         let mut readings = readings.unwrap_or_default().into_iter();
         let wanted = Wanted {
@@ -238,10 +239,13 @@ impl Pass {
             other_readings: readings.collect(),
             limits: limits.map(BridgeLimitsSpec::bounds).unwrap_or_default(),
             shared,
+            gateway: false,
             keeps_settings: false,
             own_from: self.holder(name).generation.unwrap_or(u64::MAX),
         };
-        self.wanted.insert(name.to_owned(), wanted);
+        let entry = self.wanted.entry(name.to_owned()).or_default();
+        *entry = wanted;
+        entry
     }
 
     /// Notes the first fault of a bridge, for whoever holds its name.

@@ -27,6 +27,8 @@ pub struct Wanted {
     pub limits: BridgeLimits,
     /// It may have several connections.
     pub shared: bool,
+    /// It acts for users. Only the spec can grant that, and no `XmppBridge`.
+    pub gateway: bool,
     /// `limits` and `shared` are not known, so the bridge keeps those that it has.
     pub keeps_settings: bool,
     /// Secrets of earlier generations may be revoked, or those of a previous holder of the name.
@@ -68,6 +70,9 @@ pub fn changes(
         };
 
         missing.remove(name);
+        changes
+            .requests
+            .extend(privileges(name, asked, bridge.gateway));
         if !asked.keeps_settings {
             changes
                 .requests
@@ -87,6 +92,7 @@ pub fn changes(
         changes
             .requests
             .extend(settings(name, wanted, BridgeLimits::default(), false));
+        changes.requests.extend(privileges(name, wanted, false));
     }
     changes
 }
@@ -155,6 +161,13 @@ fn settings(
     limit.into_iter().chain(share)
 }
 
+fn privileges(name: &str, wanted: &Wanted, is_gateway: bool) -> Option<Request> {
+    (wanted.gateway != is_gateway).then(|| Request::SetGateway {
+        name: name.to_owned(),
+        gateway: wanted.gateway,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -173,6 +186,7 @@ mod tests {
             secrets: secrets.iter().enumerate().map(secret).collect(),
             limits: BridgeLimits::default(),
             shared: false,
+            gateway: false,
         }
     }
 
@@ -278,6 +292,26 @@ mod tests {
             bounded(&[("cb1", None)], &limits, &[has(none)], 0),
             ["limit_bridge cb1"]
         );
+    }
+
+    #[test]
+    fn a_gateway_that_passes_to_a_namespace_loses_its_privileges() {
+        let of_namespace = Wanted {
+            keeps_settings: true,
+            ..Wanted::default()
+        };
+        let wanted = BTreeMap::from([("cb1".to_owned(), of_namespace)]);
+        let gateway = Bridge {
+            gateway: true,
+            ..held("cb1", &["s1"])
+        };
+
+        let changes = changes(&wanted, &[gateway], &BTreeMap::new(), Timestamp::UNIX_EPOCH);
+        let withdrawal = Request::SetGateway {
+            name: "cb1".to_owned(),
+            gateway: false,
+        };
+        assert_eq!(changes.requests, [withdrawal]);
     }
 
     #[test]

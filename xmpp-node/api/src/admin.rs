@@ -257,6 +257,10 @@ pub struct Bridge {
     /// Whether the bridge allows multiple concurrent connections.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
+    /// Whether the bridge has the privileges of a gateway.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub gateway: bool,
 }
 
 /// The limits of one bridge. Omitted limits default to the cluster's configuration.

@@ -13,6 +13,7 @@
 
 mod barrier;
 mod local;
+mod privileges;
 mod serve;
 
 use std::net::SocketAddr;
@@ -30,6 +31,7 @@ use xmpp_web::log::Repeats;
 
 use self::barrier::{Barrier, Rules};
 use self::local::{Local, LocalError};
+use self::privileges::Privileges;
 use self::serve::Serving;
 use crate::bridge::Bridge;
 use crate::config::{Config, ConfigError, Confirmation, Secret, Window};
@@ -148,6 +150,7 @@ impl Sidecar {
             absence: sidecar.absence,
             arrivals,
             counts_from: 0,
+            privileges: Privileges::default(),
         };
         tokio::select! {
             () = accepting => (),

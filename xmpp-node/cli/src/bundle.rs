@@ -251,6 +251,7 @@ mod tests {
             }],
             limits: BridgeLimits::default(),
             shared: false,
+            gateway: false,
         };
         let mut bundle = Bundle::default();
         bundle.add(

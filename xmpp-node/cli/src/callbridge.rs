@@ -35,6 +35,9 @@ pub(super) enum CallbridgeCommand {
         /// Allow up to 16 concurrent connections.
         #[arg(long)]
         shared: bool,
+        /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its domain (XEP-0356).
+        #[arg(long)]
+        gateway: bool,
     },
     /// Add a bridge with an existing secret from another node or server.
     AddSecret {
@@ -60,7 +63,7 @@ pub(super) enum CallbridgeCommand {
         #[arg(long)]
         reveal: bool,
     },
-    /// Change the limits of a bridge, or allow multiple connections. Omitted options keep their values.
+    /// Change the limits of a bridge, allow multiple connections, or make it a gateway. Omitted options keep their values.
     Set(Set),
     /// Set and print a new secret for a bridge. The old secret remains valid until you run `retire`.
     Rotate {
@@ -120,9 +123,15 @@ impl CallbridgeCommand {
                 name,
                 secret_file,
                 shared,
+                gateway,
             } => {
                 let secret = secret_file.as_deref().map(readings).transpose()?;
                 let mut bridge = put(client, &name, secret).await?;
+                if gateway && !bridge.gateway {
+                    let name = name.clone();
+                    client.call(&Request::SetGateway { name, gateway }).await?;
+                    bridge.gateway = true;
+                }
                 if shared && !bridge.shared {
                     client.call(&Request::ShareBridge { name, shared }).await?;
                     bridge.shared = true;
@@ -209,6 +218,10 @@ impl CallbridgeCommand {
     fn keep(self, home: &Home, output: Output) -> Result<Answer, Failure> {
         let mut kept = BridgeFile::read(home)?;
         match self {
+            Self::Add { gateway: true, .. } => Err(Failure::refused(
+                "--gateway requires a cluster, and the node is not in a cluster yet",
+                "add the bridge without --gateway, and run `xmpp callbridge set <name> --gateway` once the node is in a cluster",
+            )),
             Self::Add { shared: true, .. } => Err(Failure::refused(
                 "--shared requires a cluster, and the node is not in a cluster yet",
                 "add the bridge without --shared, and run `xmpp callbridge set <name> --shared` once the node is in a cluster",
@@ -358,6 +371,9 @@ fn render(bridge: &Bridge) -> String {
     if !bridge.limits.is_empty() {
         text.push_str(&format!("Limits     : {}\n", bounds(&bridge.limits)));
     }
+    if bridge.gateway {
+        text.push_str("Gateway    : acts for users within its domain\n");
+    }
     if bridge.shared {
         text.push_str("Shared     : by up to 16 connections\n");
     }
@@ -393,31 +409,32 @@ mod tests {
     use crate::migration::{Input, Options, read};
 
     proptest! {
-        #[test]
-        fn what_is_listed_can_be_imported_again(
-            secrets in prop::collection::vec("[A-Za-z0-9+/:\"'\\\\$]{8,24}", 1..8),
-        ) {
-            let bridge = |(at, secret): (usize, &String)| Bridge {
-                name: format!("cb{at}"),
-                domain: "example.test".to_owned(),
-                secrets: ["an old secret", secret]
-                    .iter()
-                    .enumerate()
-                    .map(|(at, secret)| BridgeSecret {
-                        generation: at as u64 + 1,
-                        secret: Some(Secret::new((*secret).to_owned())),
-                    })
-                    .collect(),
-                limits: BridgeLimits { queue_stanzas: Some(7), ..BridgeLimits::default() },
-                shared: false,
-            };
-            let text: String = secrets.iter().enumerate().map(bridge).map(|bridge| render(&bridge)).collect();
-            let input = Input { name: "list".to_owned(), text: Zeroizing::new(text) };
-            let found = read(&[input], &Options::default()).expect("what we print");
-            let got: Vec<_> = found.bridges.iter().map(|bridge| bridge.secret.as_ref().map(|secret| secret.to_string())).collect();
-            let expected: Vec<_> = secrets.iter().cloned().map(Some).collect();
-            prop_assert_eq!(got, expected);
-            prop_assert_eq!(found.skipped, Vec::<String>::new());
+            #[test]
+            fn what_is_listed_can_be_imported_again(
+                secrets in prop::collection::vec("[A-Za-z0-9+/:\"'\\\\$]{8,24}", 1..8),
+            ) {
+                let bridge = |(at, secret): (usize, &String)| Bridge {
+                    name: format!("cb{at}"),
+                    domain: "example.test".to_owned(),
+                    secrets: ["an old secret", secret]
+                        .iter()
+                        .enumerate()
+                        .map(|(at, secret)| BridgeSecret {
+                            generation: at as u64 + 1,
+                            secret: Some(Secret::new((*secret).to_owned())),
+                        })
+                        .collect(),
+                    limits: BridgeLimits { queue_stanzas: Some(7), ..BridgeLimits::default() },
+                    shared: false,
+    gateway: false,
+                };
+                let text: String = secrets.iter().enumerate().map(bridge).map(|bridge| render(&bridge)).collect();
+                let input = Input { name: "list".to_owned(), text: Zeroizing::new(text) };
+                let found = read(&[input], &Options::default()).expect("what we print");
+                let got: Vec<_> = found.bridges.iter().map(|bridge| bridge.secret.as_ref().map(|secret| secret.to_string())).collect();
+                let expected: Vec<_> = secrets.iter().cloned().map(Some).collect();
+                prop_assert_eq!(got, expected);
+                prop_assert_eq!(found.skipped, Vec::<String>::new());
+            }
         }
-    }
 }

@@ -58,6 +58,8 @@ pub const CARBONS: &str = "urn:xmpp:carbons:2";
 pub const MAM: &str = "urn:xmpp:mam:2";
 /// Forwarded stanzas (XEP-0297).
 pub const FORWARD: &str = "urn:xmpp:forward:0";
+/// Privileged entities (XEP-0356).
+pub const PRIVILEGE: &str = "urn:xmpp:privilege:2";
 /// Hints for the processing of messages (XEP-0334).
 pub const HINTS: &str = "urn:xmpp:hints";
 /// Chat states, such as "is writing" (XEP-0085).

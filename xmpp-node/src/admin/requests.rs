@@ -304,6 +304,7 @@ impl Node {
                 };
                 self.configure(&name, &share).await?;
             },
+            SetGateway { name, gateway } => self.set_gateway(&name, gateway).await?,
             RemoveBridge { name } => {
                 let domain = self.bridge_domain(&name)?;
                 self.configure(&name, &Command::RemoveBridge { domain: &domain })

@@ -119,6 +119,7 @@ fn bridge(name: &str, secret: Option<Secret>) -> Bridge {
         secrets,
         limits: BridgeLimits::default(),
         shared: false,
+        gateway: false,
     }
 }
 

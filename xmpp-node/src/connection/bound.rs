@@ -174,6 +174,13 @@ impl Bound {
             let invalid = stanza.normalise_for_rooms(has_rooms).err();
             reject = reject.or(invalid);
         }
+        // The bridge may become a gateway before the stanza is applied.
+        if self.name.local().is_none() && router.is_local(to) {
+            let invalid = stanza
+                .normalise_privileged(|domain| router.is_local(domain))
+                .err();
+            reject = reject.or(invalid);
+        }
         let mut host = None;
         if !router.domains().is_empty() {
             stanza.remove_stanza_ids(|domain| router.is_local(domain));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -10,7 +11,7 @@ use xmpp_node_client::admin::ClientError;
 use super::Pass;
 use crate::api::NewEvent;
 use crate::crd::XmppCluster;
-use crate::reconcile::settings::{Results, Run, Setting, State, hash};
+use crate::reconcile::settings::{Results, Run, Setting, State, hash, level};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::bridges::changes;
 
@@ -72,6 +73,18 @@ impl Setting for Requests<'_> {
 
 async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<()> {
     let name = bridge_of(request);
+
+    // Older members do not know this request.
+    let (present, needed) = (Level(level(run.leader)), Level::GATEWAYS);
+    if matches!(request, Request::SetGateway { .. }) && present < needed {
+        let message = format!(
+            "bridge {name}: spec.bridges[].gateway requires cluster level {needed} (release \
+             0.5.0), but the cluster is at level {present}: see `xmpp cluster level`"
+        );
+        pass.fault(&name, ("WaitsForLevel", message));
+        return Ok(());
+    }
+
     let failure = match run.ctx.ask(&run.leader.name, request).await {
         Err(failure) => failure,
         Ok(response) => {
@@ -130,6 +143,7 @@ fn bridge_of(request: &Request) -> String {
         | Request::RetireSecret { name, .. }
         | Request::LimitBridge { name, .. }
         | Request::ShareBridge { name, .. }
+        | Request::SetGateway { name, .. }
         | Request::RemoveBridge { name } => name.clone(),
         _ => String::new(),
     }
@@ -142,6 +156,7 @@ fn event_of(request: &str, bridge: String) -> NewEvent {
         "retire_secret" => "SecretRetired",
         "limit_bridge" => "BridgeLimited",
         "share_bridge" => "BridgeShared",
+        "set_gateway" => "GatewayChanged",
         _ => "BridgeRemoved",
     };
     NewEvent {

@@ -102,10 +102,11 @@ groups:
     says: [BridgeResourcesReady, two]
     rows: {allowedNamespaces: [two], assignments.0.name: two, assignments.0.namespace: two}
   - at: {bridges.0: {}}
-    given: {name: cb1, secretRef: {name: one, key: a}, shared: true, limits: {queueStanzas: 5}}
+    given: {name: cb1, secretRef: {name: one, key: a}, shared: true, gateway: true, limits: {queueStanzas: 5}}
     rows:
       name: cb2
       shared: false
+      gateway: false
       secretRef.name: two
       secretRef.key: b
       limits.bytesPerSecond: 4096

@@ -165,6 +165,18 @@ declare::requests! {
         shared: bool,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
+    /// Grants or withdraws the privileges of a gateway (XEP-0356), with which a bridge manages the
+    /// contacts, bookmarks, read markers and sent messages that users have at its domain.
+    #[cfg(feature = "v0_5")]
+    "set_gateway" SetGateway {
+        /// Name of the bridge.
+        #[serde(deserialize_with = "dns_name::deserialize")]
+        name: String,
+        /// Whether the bridge is a gateway.
+        gateway: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name],
+        change: [format!("gateway={gateway}")];
     /// Removes a bridge, closes its streams, and returns errors for its queued stanzas.
     "remove_bridge" RemoveBridge {
         /// Name of the bridge.

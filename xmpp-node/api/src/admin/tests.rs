@@ -57,6 +57,11 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             shared: true,
         },
+        #[cfg(feature = "v0_5")]
+        Request::SetGateway {
+            name: name(),
+            gateway: true,
+        },
         Request::RemoveBridge { name: name() },
         Request::ListBridges { reveal: true },
         Request::PutUser {
@@ -217,6 +222,8 @@ fn the_tag_of_every_request_is_its_name() {
             url: None,
         },
         Request::TopConsumers { limit: None },
+        #[cfg(feature = "v0_5")]
+        Request::SendMessage(Box::new(NewMessage::new("ann", "Hello"))),
         Request::FindMessages(Box::default()),
         Request::DeleteMessage {
             owner: name(),

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -16,6 +16,7 @@ use xmpp_core::stanza::Stanza;
 
 use super::barrier::{Barrier, Pong};
 use super::local::{Local, LocalError};
+use super::privileges::Privileges;
 use super::{Arrival, Settings};
 use crate::bridge::{Bridge, Incoming, Receiver};
 use crate::connect::now;
@@ -30,6 +31,7 @@ pub(super) struct Serving {
     pub(super) arrivals: mpsc::Receiver<Arrival>,
     /// The last seen value of [`Bridge::counts_from`].
     pub(super) counts_from: u32,
+    pub(super) privileges: Privileges,
 }
 
 impl Serving {
@@ -81,7 +83,7 @@ impl Serving {
             tokio::select! {
                 local = self.arrivals.recv() => return local,
                 // This reads on without room too, since acknowledgements, which make room, follow in the same stream.
-                incoming = self.receiver.recv() => self.barrier.push(incoming?),
+                incoming = self.receiver.recv() => self.keep(incoming?),
                 () = self.bridge.has_room_for(full.unwrap_or(0)), if full.is_some() => (),
             }
         }
@@ -96,7 +98,7 @@ impl Serving {
 
     async fn exchange(&mut self, local: &mut Local) -> Result<(), LocalError> {
         local.welcome().await?;
-        let mut out = BytesMut::new();
+        let mut out = self.privileges.repeat(self.bridge.counts_from());
         let mut batch: Vec<Incoming> = Vec::new();
         // A stanza that the full window of the bridge refused. Reading stops until the bridge accepts it.
         let mut stalled: Option<Bytes> = None;
@@ -142,7 +144,7 @@ impl Serving {
                     }
                     let present = self.bridge.counts_from();
                     let current = batch.drain(..).filter(|incoming| incoming.receipt.generation() >= present);
-                    current.for_each(|incoming| self.barrier.push(incoming));
+                    current.for_each(|incoming| self.keep(incoming));
                 }
                 () = self.bridge.has_room_for(stalled_bytes), if stalled.is_some() => {
                     if let Some(stanza) = stalled.take() {
@@ -161,6 +163,11 @@ impl Serving {
                 }
             }
         }
+    }
+
+    fn keep(&mut self, incoming: Incoming) {
+        self.privileges.observe(&incoming);
+        self.barrier.push(incoming);
     }
 
     /// Drops stanzas that the cluster has answered itself.

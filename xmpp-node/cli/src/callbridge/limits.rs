@@ -14,6 +14,9 @@ pub(crate) struct Set {
     /// Allow up to 16 concurrent connections. `--shared=false` closes all but the oldest.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     shared: Option<bool>,
+    /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its domain (XEP-0356).
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    gateway: Option<bool>,
     #[command(flatten)]
     limits: LimitOptions,
     /// Remove all individual limits of the bridge.
@@ -56,6 +59,10 @@ impl Set {
             self.shared.map(|shared| Request::ShareBridge {
                 name: name.clone(),
                 shared,
+            }),
+            self.gateway.map(|gateway| Request::SetGateway {
+                name: name.clone(),
+                gateway,
             }),
         ];
         let mut response = None;

@@ -128,6 +128,7 @@ pub(crate) fn shown(name: &str, domain: &str, secret: Option<Secret>) -> Bridge 
         }],
         limits: BridgeLimits::default(),
         shared: false,
+        gateway: false,
     }
 }
 

@@ -7,6 +7,7 @@ use crate::Output;
 async fn callbridge_set_changes_only_the_given_settings() {
     for (options, expected) in [
         ("--shared=false", &["share_bridge"][..]),
+        ("--gateway", &["set_gateway"]),
         ("--queue-stanzas 500", &["list_bridges", "limit_bridge"]),
         ("--no-limits --shared", &["limit_bridge", "share_bridge"]),
     ] {

@@ -54,6 +54,10 @@ pub(crate) enum Event<'a> {
     HandedOver(BareJid<'a>),
     /// All sessions of a user were ended, because their access was withdrawn.
     Revoked(BareJid<'a>),
+    /// A bridge has begun this session.
+    BridgeBound(SessionId),
+    /// The bridge with this domain was removed.
+    BridgeRemoved(&'a str),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
     /// The route of a pair has given up, which repeats while stanzas are sent there. Without `local`, users or a bridge are about to

@@ -17,6 +17,7 @@
 //! | `notifications` | events, and last items |
 //! | `discovery` | what a bare JID says of itself |
 //! | `bookmarks`, `private_storage` | one list behind XEP-0402, XEP-0411 and private storage |
+//! | `gateway` | what a gateway may do for a user |
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
@@ -29,6 +30,7 @@ mod config;
 mod directory;
 mod discovery;
 mod expiry;
+mod gateway;
 pub(super) mod markers;
 mod nodes;
 mod notifications;
@@ -36,6 +38,7 @@ pub(super) mod private_storage;
 mod publishing;
 mod reading;
 mod refusal;
+mod request;
 mod rooms;
 mod subscriptions;
 pub(super) mod transfer;
@@ -45,25 +48,26 @@ mod wording;
 use serde::{Deserialize, Serialize};
 
 use self::directory::{Directory, Node};
+pub(super) use self::gateway::serve_gateway;
 use self::notifications::{
     send_last_items, send_subscribed_items, show_to_contact, show_to_remote,
 };
 use self::refusal::PepError;
+use self::request::{Request, with_request};
 use self::vcard::VCARD;
 use super::private_xml;
 use super::store::{self, Change, Completion, Content, Deferred, Lookup, Owners, Page};
 use crate::error::StanzaCondition;
-use crate::jid::{BareJid, Jid};
+use crate::jid::BareJid;
 use crate::module::{
     Access, Entity, Envelope, Event, Fact, Info, Iq, Module, Outcome, RoomIq, Stored, Target,
 };
 use crate::ns;
 use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router};
 use crate::stanza::Kind;
-use crate::tag::Child;
 use crate::xml::Xml;
 
-const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
+pub(super) const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 const OWNER: &str = "http://jabber.org/protocol/pubsub#owner";
 /// The bytes that a room's vCard, or an entry of [`State::named`], counts for.
 const ENTRY_BYTES: u64 = 256;
@@ -265,57 +269,6 @@ impl Module for Pep {
             None => rooms::ask_occupant(cx, iq).map(Ok),
         }
     }
-}
-
-/// A request to the bare JID of a user, who may not exist.
-struct Request<'a> {
-    iq: &'a Iq<'a>,
-    owner: BareJid<'a>,
-    from: &'a Jid,
-    payload: &'a Child<'a>,
-}
-
-impl<'a> Request<'a> {
-    /// The element of a request of publish-subscribe that says what to do.
-    fn action(&self) -> Option<Child<'a>> {
-        let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
-        self.payload.children().find(|it| !is_further(it))
-    }
-
-    fn is_of_owner(&self) -> bool {
-        matches!(self.iq.target, Target::Own(_))
-    }
-
-    /// Refuses all but an owner who may store something.
-    fn require_owner(&self, router: &Router) -> Result<(), PepError> {
-        if !self.is_of_owner() {
-            Err(StanzaCondition::Forbidden.into())
-        } else if router.is_anonymous(self.owner) {
-            Err(PepError::ANONYMOUS)
-        } else {
-            Ok(())
-        }
-    }
-}
-
-/// Passes an IQ to a bare JID to `serve`, unless PEP is switched off.
-fn with_request(
-    cx: &mut Effects<'_>,
-    iq: &Iq<'_>,
-    serve: impl FnOnce(&mut Effects<'_>, &Request<'_>) -> Option<Outcome>,
-) -> Option<Outcome> {
-    let (Target::Own(owner) | Target::Other(owner)) = Some(iq.target).filter(|_| is_on(cx))? else {
-        return None;
-    };
-    let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;
-    let payload = iq.stanza.children().next()?;
-    let request = Request {
-        iq,
-        owner,
-        from: &from,
-        payload: &payload,
-    };
-    serve(cx, &request)
 }
 
 /// Answers a request, if it is for this module.

@@ -8,6 +8,7 @@
 //! | `packed` | how a contact is held in memory |
 //! | `requests` | roster sets |
 //! | `commands` | changes by administrators and applications |
+//! | `gateway` | roster gets and sets of gateways |
 //! | `versions` | roster gets and pushes, and versioning |
 //! | `transfer` | imports and exports |
 //! | `rename` | items and subscriptions follow a renamed user |
@@ -18,6 +19,7 @@
 //! are ignored in that case.
 
 mod commands;
+mod gateway;
 pub(crate) mod items;
 mod packed;
 mod remote;
@@ -28,6 +30,7 @@ mod transfer;
 pub(crate) mod versions;
 
 pub use self::commands::{Command, listed};
+pub(super) use self::gateway::serve_gateway;
 pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 use self::packed::Flags;

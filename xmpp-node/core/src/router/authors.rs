@@ -86,7 +86,12 @@ impl Effects<'_> {
             to_service: self.is_service(domain),
             stanza,
         };
-        let cause = self.cause(SessionId::NONE, origin).paid_by(payer);
+
+        // A gateway pays itself, or its backfill could use up the quota of a user.
+        let cause = match self.sender() {
+            Some(gateway) => self.cause(gateway, SessionKind::Bridge),
+            None => self.cause(SessionId::NONE, origin).paid_by(payer),
+        };
         let outer = std::mem::replace(&mut self.context.cause, cause);
 
         self.router.ledger.accepted += 1;
@@ -120,16 +125,18 @@ impl Effects<'_> {
         self.context.cause.archived.into_iter().flatten()
     }
 
-    fn bounce_of(&self, outcome: &Outcome) -> Option<Bounce> {
+    /// The error in an outcome, if it is one.
+    pub(crate) fn bounce_of(&self, outcome: &Outcome) -> Option<Bounce> {
         let (condition, text) = match *outcome {
             Outcome::Error(condition) => (condition, None),
             Outcome::Explained(condition, text) => (condition, Some(text)),
-            Outcome::Bounce(ref reply) => return Some(Bounce::read(reply)),
-            Outcome::Queued
-            | Outcome::Handled
-            | Outcome::Discarded
-            | Outcome::Result(_)
-            | Outcome::Reply(_) => return None,
+            Outcome::Bounce(ref reply) | Outcome::Reply(ref reply) => {
+                let is_error = reply.stanza_type().as_deref() == Some("error");
+                return is_error.then(|| Bounce::read(reply));
+            }
+            Outcome::Queued | Outcome::Handled | Outcome::Discarded | Outcome::Result(_) => {
+                return None;
+            }
         };
         Some(Bounce::new(condition, self.error_text(condition, text)))
     }

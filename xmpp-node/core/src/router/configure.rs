@@ -2,6 +2,7 @@
 
 use super::{ApplyEvent, Bridge, BridgeLimits, Context, Limits, Router, SealedSecret};
 use crate::error::StanzaCondition;
+use crate::module::Event;
 
 /// Why a change of configuration was refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -124,6 +125,7 @@ impl Router {
         for session in bridge.sessions() {
             self.end_session(session, StanzaCondition::ItemNotFound, context);
         }
+        self.emit(Event::BridgeRemoved(domain), context);
         Ok(())
     }
 

@@ -102,12 +102,47 @@ impl Stanza {
         Ok(())
     }
 
+    /// Prepares what a bridge asks of the server for a user (XEP-0356): normalises the addresses
+    /// inside, and removes forged ids from a wrapped message. Other stanzas stay as they are.
+    ///
+    /// # Errors
+    /// `bad-request` if an address is not valid.
+    pub fn normalise_privileged(
+        &mut self,
+        is_local: impl Fn(&str) -> bool,
+    ) -> Result<(), StanzaCondition> {
+        let is_for_server = self.to.as_ref().is_some_and(|to| {
+            to.is_bare() && to.local().is_some() == (self.kind == Kind::Iq) && is_local(to.domain())
+        });
+        if !is_for_server || !self.answerable {
+            return Ok(());
+        }
+        self.normalise_contacts()?;
+
+        let inner = self.children().find_map(|it| match it.name {
+            "privilege" if self.kind == Kind::Message => it.child("forwarded")?.child("message"),
+            "privileged_iq" if self.kind == Kind::Iq => it.child("iq"),
+            _ => None,
+        });
+        let Some(inner) = inner else { return Ok(()) };
+
+        let mut edits = Edits::new(&self.content);
+        edits.attribute(&inner, "from", address)?;
+        edits.attribute(&inner, "to", address)?;
+        let forged = inner.children().filter(|it| is_local_id(it, &is_local));
+        edits
+            .parts
+            .extend(forged.map(|it| (it.whole, String::new())));
+
+        if let Some(content) = edits.finish() {
+            self.content = content.freeze();
+        }
+        Ok(())
+    }
+
     /// Removes each `<stanza-id/>` that claims to be from a domain that `is_local` accepts, or from a JID there (XEP-0359, 3).
     pub fn remove_stanza_ids(&mut self, is_local: impl Fn(&str) -> bool) {
-        self.remove_children("stanza-id", |child| {
-            let by = child.value("by").and_then(|by| Jid::parse(&by).ok());
-            child.is("stanza-id", ns::STANZA_ID) && by.is_some_and(|by| is_local(by.domain()))
-        });
+        self.remove_children("stanza-id", |child| is_local_id(child, &is_local));
     }
 
     /// Removes from a stanza of another server what only this server may write: the ids of [`Self::remove_stanza_ids`], a `<delay/>`
@@ -146,6 +181,11 @@ impl Stanza {
     fn children(&self) -> Children<'_> {
         Children::new(checked(&self.tag), checked(&self.content))
     }
+}
+
+fn is_local_id(child: &Child<'_>, is_local: &impl Fn(&str) -> bool) -> bool {
+    let by = child.value("by").and_then(|by| Jid::parse(&by).ok());
+    child.is("stanza-id", ns::STANZA_ID) && by.is_some_and(|by| is_local(by.domain()))
 }
 
 fn address(text: &str) -> Result<String, StanzaCondition> {

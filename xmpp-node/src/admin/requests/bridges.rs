@@ -4,7 +4,8 @@ use std::fmt::Display;
 
 use secrecy::ExposeSecret as _;
 use subtle::ConstantTimeEq as _;
-use xmpp_core::router::{self, Command, ConfigureError};
+use xmpp_core::modules::gateways::{self, is_gateway};
+use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::secret::new_secret;
@@ -35,7 +36,11 @@ impl Node {
             router
                 .bridges()
                 .map(|(domain, bridge)| {
-                    let of = (bridge.limits, bridge.is_shared());
+                    let of = (
+                        bridge.limits,
+                        bridge.is_shared(),
+                        is_gateway(&router, domain),
+                    );
                     (domain.to_owned(), bridge.secrets.clone(), of)
                 })
                 .collect()
@@ -49,10 +54,11 @@ impl Node {
         };
         Ok(bridges
             .into_iter()
-            .map(|(domain, secrets, (limits, shared))| Bridge {
+            .map(|(domain, secrets, (limits, shared, gateway))| Bridge {
                 name: self.bridge_name(&domain),
                 limits: shown(limits),
                 shared,
+                gateway,
                 secrets: secrets
                     .iter()
                     .map(|secret| BridgeSecret {
@@ -158,6 +164,14 @@ impl Node {
         self.configure(name, &command).await
     }
 
+    pub(super) async fn set_gateway(&self, name: &str, is_on: bool) -> Result<(), AdminError> {
+        let command = gateways::Command::Set(self.bridge_domain(name)?, is_on).into();
+        match self.configure_at_level(&command, Level::GATEWAYS).await {
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_bridge(name)),
+            other => other.map_err(|error| self.level_failure(error, Level::GATEWAYS)),
+        }
+    }
+
     fn unknown_bridge(&self, name: &str) -> AdminError {
         let router = self.streams.applied.router();
         let known: Vec<String> = router
@@ -189,18 +203,24 @@ impl Node {
         newest_first.find_map(|secret| same(&secret.sealed).then_some(secret.generation))
     }
 
-    /// The limits of a bridge, and whether it is shared.
-    fn bounds_of(&self, name: &str) -> (BridgeLimits, bool) {
+    /// The limits of a bridge, whether it is shared, and whether it is a gateway.
+    fn bounds_of(&self, name: &str) -> (BridgeLimits, bool, bool) {
         let domain = format!("{name}.{}", self.settings.domain);
         let router = self.streams.applied.router();
         router
             .bridge(&domain)
-            .map(|bridge| (shown(bridge.limits), bridge.is_shared()))
+            .map(|bridge| {
+                (
+                    shown(bridge.limits),
+                    bridge.is_shared(),
+                    is_gateway(&router, &domain),
+                )
+            })
             .unwrap_or_default()
     }
 
     pub(super) fn bridge(&self, name: &str, generation: u64, secret: Secret) -> Bridge {
-        let (limits, shared) = self.bounds_of(name);
+        let (limits, shared, gateway) = self.bounds_of(name);
         Bridge {
             name: name.to_owned(),
             domain: self.settings.domain.clone(),
@@ -210,6 +230,7 @@ impl Node {
             }],
             limits,
             shared,
+            gateway,
         }
     }
 

@@ -136,11 +136,11 @@ impl State {
                 let bridge = json!({ "name": name, "domain": "example.test", "secrets": secrets });
                 held.bridges.insert(name, bridge);
             }
-            "limit_bridge" | "share_bridge" => {
-                let key = if request == "limit_bridge" {
-                    "limits"
-                } else {
-                    "shared"
+            "limit_bridge" | "share_bridge" | "set_gateway" => {
+                let key = match request {
+                    "limit_bridge" => "limits",
+                    "share_bridge" => "shared",
+                    _ => "gateway",
                 };
                 held.bridges.get_mut(&name).expect("a bridge")[key] = fields[key].clone();
             }

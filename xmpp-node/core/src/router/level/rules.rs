@@ -325,6 +325,8 @@ impl Level {
     pub const SESSIONLESS_AUTHORS: Self = V0_5;
     /// Applications get events, which the store keeps.
     pub const EVENTS: Self = V0_5;
+    /// A bridge can be a gateway, which acts for users within its own domain.
+    pub const GATEWAYS: Self = V0_5;
     /// A client can probe the presence of a contact.
     pub const CLIENT_PROBES: Self = V0_5;
     /// A change of another user's roster gets `forbidden`.

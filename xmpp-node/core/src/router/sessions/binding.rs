@@ -83,6 +83,7 @@ impl Router {
         let bridge = self.bridges.get(name.as_str());
         let limits = bridge.map(|bridge| bridge.limits).unwrap_or_default();
         let shared = bridge.is_some_and(Bridge::is_shared);
+        let is_bridge = bridge.is_some();
         let session = Session {
             name,
             managed: newcomer.managed,
@@ -105,6 +106,10 @@ impl Router {
         };
         self.sessions.insert(newcomer.session, session);
         context.events.push(ApplyEvent::Served(newcomer.session));
+        if is_bridge {
+            self.emit(Event::BridgeBound(newcomer.session), context);
+        }
+
         // If the node run has ended meanwhile, no further command will report that.
         if !self.is_current(newcomer.at) {
             self.lose_stream(newcomer.session, context);

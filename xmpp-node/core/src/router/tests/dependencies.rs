@@ -61,6 +61,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "accounts archive blocking erasure jitsi muc push store",
     ),
     ("applications", "accounts events muc"),
+    ("gateways", "pep roster sending"),
     ("upload", "disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
