@@ -13,6 +13,7 @@ pub use self::compose::{Draft, hash};
 pub use self::keys::KEYS_OF_ONE;
 use self::keys::Keys;
 use self::table::Table;
+use super::applications::{self, TokenHash};
 use super::store::{Data, RowId};
 use super::{accounts, erasure};
 use crate::error::StanzaCondition;
@@ -34,6 +35,8 @@ const THIS: Sending = Sending(());
 pub enum Command {
     /// Sends a message. [`verdict`] then has the result.
     Send {
+        /// The token of the application, unless an administrator sends the message.
+        token: Option<TokenHash>,
         /// The `from` of the message.
         author: Author,
         /// A random number that identifies this attempt.
@@ -117,12 +120,18 @@ impl Module for Sending {
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         let Command::Send {
+            token,
             author,
             attempt,
             key,
             tag_len,
             message,
         } = command;
+
+        // The node has checked the token without a read index.
+        if token.is_some_and(|it| applications::with_token(cx, it).is_none()) {
+            return Err(ConfigureError::Unknown);
+        }
         if verdict(cx, attempt, key.as_ref()).is_some() {
             return Ok(());
         }

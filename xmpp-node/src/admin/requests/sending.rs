@@ -10,7 +10,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::sending::{self, Command, Draft, Key, Verdict};
 use xmpp_core::modules::store::Data;
-use xmpp_core::router::{Author, Level};
+use xmpp_core::router::{Author, ConfigureError, Level};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
 
@@ -45,8 +45,16 @@ impl Node {
         };
         if verdict().is_none() {
             let stanza = self.compose(message, &author.jid, &to, attempt)?;
-            self.propose_message(&stanza, author.clone(), attempt, key.clone())
-                .await?;
+            let routed = stanza.to_routed();
+            let command = Command::Send {
+                token: application.and_then(|it| it.tokens.first().copied()),
+                author: author.clone(),
+                attempt,
+                key: key.clone(),
+                tag_len: routed.tag_len,
+                message: Data(routed.bytes),
+            };
+            self.propose_message(&stanza, command).await?;
         }
 
         let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
@@ -139,13 +147,7 @@ impl Node {
         Ok(stanza)
     }
 
-    async fn propose_message(
-        &self,
-        stanza: &Stanza,
-        author: Author,
-        attempt: u64,
-        key: Option<Key>,
-    ) -> Result<(), AdminError> {
+    async fn propose_message(&self, stanza: &Stanza, command: Command) -> Result<(), AdminError> {
         // Without a quorum, the commands of callers who retry would pile up.
         if *self.streams.welcome.borrow() == Welcome::Shut {
             return Err(errors::no_quorum());
@@ -153,17 +155,13 @@ impl Node {
         let mut turn = pace_author(&self.streams, stanza).ok_or_else(errors::slow_room)?;
         turn.come().await;
 
-        let routed = stanza.to_routed();
-        let command = Command::Send {
-            author,
-            attempt,
-            key,
-            tag_len: routed.tag_len,
-            message: Data(routed.bytes),
-        };
         let needed = Level::SESSIONLESS_AUTHORS;
         match self.configure_at_level(&command.into(), needed).await {
             Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(AdminError::new(
+                ErrorCode::Unauthorized,
+                "the token was revoked",
+            )),
             other => other.map_err(|error| self.level_failure(error, needed)),
         }
     }

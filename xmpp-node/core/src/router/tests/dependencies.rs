@@ -29,7 +29,6 @@ const ALLOWED: &[(&str, &str)] = &[
     ("accounts", "erasure"),
     ("disco", "erasure federation"),
     ("version", "disco"),
-    ("sending", "accounts erasure store"),
     ("shared_roster", "accounts"),
     ("roster", "accounts blocking federation shared_roster"),
     ("presence", "blocking roster"),
@@ -61,7 +60,6 @@ const ALLOWED: &[(&str, &str)] = &[
         "accounts archive blocking erasure jitsi muc push store",
     ),
     ("applications", "accounts events muc"),
-    ("gateways", "pep roster sending"),
     ("upload", "disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
@@ -82,6 +80,8 @@ const ALLOWED: &[(&str, &str)] = &[
         "origins",
         "accounts archive blocking erasure incarnation muc pep roster shared_roster transfer",
     ),
+    ("sending", "accounts applications erasure store"),
+    ("gateways", "pep roster sending"),
 ];
 
 /// The files outside of `modules` that name modules. Any other could pass calls from one module to another.
