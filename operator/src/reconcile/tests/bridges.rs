@@ -349,3 +349,25 @@ async fn a_revoked_reference_keeps_its_bridge_out_until_the_owner_replaces_it() 
         assert_eq!(settle(&mut world).await, [format!("put_bridge {bridge}")]);
     }
 }
+
+#[tokio::test]
+async fn a_gateway_waits_for_its_level_and_then_follows_the_spec() {
+    let (mut world, member) = started("127.88.5.10").await;
+    let spec = |gateway| json!({ "bridges": [{ "name": "cb1", "gateway": gateway }] });
+
+    member.state().level = 6;
+    assert_eq!(requests(&mut world, &spec(true)).await, [""; 0]);
+    let status = world.server.get("xmppclusters", "xmpp")["status"].to_string();
+    assert!(
+        status.contains("gateway requires cluster level 7"),
+        "{status}"
+    );
+
+    member.state().level = 7;
+    for gateway in [true, false] {
+        assert_eq!(
+            requests(&mut world, &spec(gateway)).await,
+            ["set_gateway cb1"]
+        );
+    }
+}

@@ -102,17 +102,20 @@ groups:
     says: [BridgeResourcesReady, two]
     rows: {allowedNamespaces: [two], assignments.0.name: two, assignments.0.namespace: two}
   - at: {bridges.0: {}}
-    given: {name: cb1, secretRef: {name: one, key: a}, shared: true, gateway: true, limits: {queueStanzas: 5}}
+    given: {name: cb1, secretRef: {name: one, key: a}, shared: true, limits: {queueStanzas: 5}}
     rows:
       name: cb2
       shared: false
-      gateway: false
       secretRef.name: two
       secretRef.key: b
       limits.bytesPerSecond: 4096
       limits.queueBytes: 100000
       limits.queueStanzas: 10
       limits.stanzasPerSecond: 10
+  - at: {bridges.0: {}}
+    level: 7
+    given: {name: cb1, gateway: true}
+    rows: {gateway: false}
   - at: {expose: {}}
     given: {type: loadBalancer, dnsEndpoint: true, members: [{host: a.example.test}]}
     rows:

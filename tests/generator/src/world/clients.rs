@@ -115,6 +115,9 @@ impl World {
         if is_client {
             reject = reject.or_else(|| stanza.normalise_contacts().err());
             password = stanza.take_password(&name, || self.index.to_string());
+        } else {
+            let invalid = stanza.normalise_privileged(|it| self.router.is_local(it));
+            reject = reject.or_else(|| invalid.err());
         }
         let invalid = stanza.normalise_for_rooms(|it| self.router.room_service_at(it).is_some());
         reject = reject.or_else(|| invalid.err());

@@ -1,11 +1,12 @@
 //! The commands of administrators and nodes. The grammar has most of them as JSON; those that depend on the state are made here.
 
 use serde::Deserialize;
+use xmpp_core::framer::Limits;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::store::{Data, Query};
-use xmpp_core::modules::{self, abuse, incarnation, transfer, upload};
-use xmpp_core::router::{Command, Level};
+use xmpp_core::modules::{self, abuse, incarnation, sending, transfer, upload};
+use xmpp_core::router::{Author, Command, Level};
 
 use super::World;
 use crate::choices::Choices;
@@ -20,6 +21,7 @@ impl World {
             "link" => return self.link(argument, choices),
             "put_file" => return self.put_file(choices),
             "delete_message" => return self.delete_message(argument, choices),
+            "send_message" => return self.send_message(argument),
             "wait" => {
                 self.now += 1000 * parse::<u64>(argument);
                 Command::Tick
@@ -71,6 +73,32 @@ impl World {
                 Some((module, json)) => self.propose(of_module(module, json)),
                 None => self.propose(parse::<Command<'_>>(&json)),
             };
+        }
+    }
+
+    /// An author, a recipient and a key as JSON, and then further children.
+    fn send_message(&mut self, argument: &str) {
+        let (json, xml) = argument.split_once(']').expect(argument);
+        let (author, to, key): (Author, Jid, _) = parse(&format!("{json}]"));
+        let draft = sending::Draft {
+            from: &author.jid,
+            to: &to,
+            is_for_room: self.router.room_service_at(to.domain()).is_some(),
+            text: "tea",
+            xml,
+        };
+
+        if let Ok(mut stanza) = draft.compose(self.index, Limits::default()) {
+            stanza.remove_forgeries(|it| self.router.is_local(it));
+            let routed = stanza.to_routed();
+            self.propose(sending::Command::Send {
+                token: None,
+                author,
+                attempt: self.index,
+                key,
+                tag_len: routed.tag_len,
+                message: Data(routed.bytes),
+            });
         }
     }
 
@@ -151,7 +179,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme applications archive contact_addresses devices erasure federation invitations jitsi muc origins password pep push roster shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts)
+    among!(abuse accounts acme applications archive contact_addresses devices erasure federation gateways invitations jitsi muc origins password pep push roster shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

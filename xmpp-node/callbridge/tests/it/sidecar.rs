@@ -120,6 +120,34 @@ async fn what_a_crashed_component_may_not_have_read_comes_first_at_its_next_conn
 }
 
 #[tokio::test]
+async fn a_restarted_component_first_gets_the_latest_privileges_again() {
+    let cluster = Cluster::new();
+    let node = Node::start(&cluster).await;
+    let running = run(&[&node], |_| ()).await;
+    let mut component = in_time(Component::connect(running.address)).await;
+    for (id, from) in [
+        ("old", "example.test"),
+        ("new", "example.test"),
+        ("forged", "eve@example.test"),
+    ] {
+        cluster.deliver(format!(
+            "<message id='{id}' from='{from}' to='cb1.example.test'>\
+             <privilege xmlns='urn:xmpp:privilege:2'/></message>"
+        ));
+        assert_eq!(in_time(component.next_id()).await, id);
+        in_time(component.next_ping()).await;
+    }
+    in_time(until(|| cluster.lock().confirmed == 3)).await;
+
+    drop(component);
+    cluster.deliver(stanza("a"));
+    let mut component = in_time(Component::connect(running.address)).await;
+    for id in ["new", "a"] {
+        assert_eq!(in_time(component.next_id()).await, id);
+    }
+}
+
+#[tokio::test]
 async fn the_component_does_not_notice_the_death_of_a_node() {
     let cluster = Cluster::echoing();
     let mut nodes = [Node::start(&cluster).await, Node::start(&cluster).await];

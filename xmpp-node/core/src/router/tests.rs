@@ -32,6 +32,7 @@ mod rooms;
 mod routes;
 mod routing;
 mod second_domain;
+mod sending;
 mod sessions;
 mod shared_roster;
 mod shares;

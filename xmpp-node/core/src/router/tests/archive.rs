@@ -2,12 +2,14 @@
 
 mod bounds;
 mod erasure;
+mod gateways;
 mod history;
 mod imports;
 mod moves;
 mod renames;
 mod retraction;
 mod rooms;
+mod sending;
 mod skipped;
 mod users;
 

@@ -57,6 +57,11 @@ fn used() -> Place {
     sleep::use_sleep(&mut place.harness);
     use_destroyed_room(&mut place);
     use_abuse(&mut place);
+    let gateway = crate::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
+    place.harness.propose(1, &gateway.into());
+    place
+        .harness
+        .propose(1, &crate::modules::web_client::Command::Enable(true).into());
     known_devices::log_in(&mut place, 7, None, 1);
     use_chat(&mut place);
     use_stored_offline_messages(&mut place);
@@ -82,6 +87,7 @@ fn used() -> Place {
     invitations::use_invitations(&mut place);
     let block = crate::modules::federation::Change::Block("spam.test".to_owned(), true);
     place.harness.change_federation(vec![block]);
+    place.post(&sending::author("ann"), "nobody@example.test", "tea");
     let dan = erasure::Target::User(accounts::jid("dan"));
     let schedule = erasure::Command::Schedule(dan, 1 << 40);
     place.harness.propose(1, &schedule.into());

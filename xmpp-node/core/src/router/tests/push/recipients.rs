@@ -58,6 +58,18 @@ fn a_member_of_a_private_group_is_notified_once_whether_it_sleeps_or_is_absent()
 }
 
 #[test]
+fn a_message_without_a_session_notifies_sleeping_and_absent_users() {
+    use crate::router::tests::sending::administrator;
+
+    for (to, closed) in [(ROOM, false), (ROOM, true), (BOB, false), (BOB, true)] {
+        let mut place = private_group(&[]);
+        disconnect(&mut place, closed);
+        place.post(&administrator(), to, "tea");
+        assert_eq!(notified(&mut place).len(), 1, "{to} {closed}");
+    }
+}
+
+#[test]
 fn an_absent_user_is_notified_only_of_what_it_can_read_as_a_member() {
     let silent = |place: &mut Place, content: &str| {
         disconnect(place, true);

@@ -1,0 +1,15 @@
+"""A network for slidge: its example network, in whose own app the user acts after each text to a contact."""
+
+from slidge.util.types import XMPPMessage
+from superduper.contact import Contact
+
+
+async def act_in_other_app(contact: Contact, message: XMPPMessage) -> None:
+    await contact.add_to_roster(force=True)
+    contact.send_text(f"elsewhere: {message.body}", f"sent-{message.body}", carbon=True)
+
+    group = await contact.session.bookmarks.by_legacy_id("aaa")
+    (await group.get_user_participant()).displayed(f"read-{message.body}")
+
+
+Contact.on_message = act_in_other_app

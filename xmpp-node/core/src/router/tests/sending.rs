@@ -1,0 +1,257 @@
+//! Messages without a session: their keys, their errors, and who may write to a room.
+
+use super::rooms::{Place, ROOM, ROOMS};
+use super::*;
+use crate::error::StreamError;
+use crate::modules::applications::TokenHash;
+use crate::modules::sending::{self, Draft, Key, Verdict};
+use crate::modules::store::Data;
+
+const BOB: &str = "bob@example.test";
+
+pub(super) fn author(user: &str) -> Author {
+    Author {
+        jid: jid(&format!("{user}@{DOMAIN}")),
+        nick: None,
+        in_any_room: false,
+    }
+}
+
+pub(super) fn administrator() -> Author {
+    Author {
+        jid: jid(DOMAIN),
+        nick: None,
+        in_any_room: true,
+    }
+}
+
+/// `sent`, the condition of a bounce, or the name of another verdict.
+pub(super) fn shown(verdict: &Verdict) -> String {
+    match verdict {
+        Verdict::Sent(_) => "sent".to_owned(),
+        Verdict::Bounced(bounce) => bounce.condition().to_string(),
+        other => format!("{other:?}"),
+    }
+}
+
+impl Place {
+    pub(super) fn post(&mut self, author: &Author, to: &str, text: &str) -> String {
+        shown(&self.post_with(author, to, (text, ""), None))
+    }
+
+    /// Sends a text and further children, with the one key that each `caller` has in these tests.
+    pub(super) fn post_with(
+        &mut self,
+        author: &Author,
+        to: &str,
+        content: (&str, &str),
+        caller: Option<&str>,
+    ) -> Verdict {
+        let attempt = self.harness.index;
+        let key = caller.map(|it| Key {
+            caller: it.to_owned(),
+            hash: 1,
+            request: sending::hash(&[to, content.0]),
+        });
+
+        let command = command(None, author, (attempt, key.clone()), to, content);
+        self.harness.propose(1 + attempt % 2, &command);
+        sending::verdict(&self.harness.router, attempt, key.as_ref()).expect("a verdict")
+    }
+}
+
+fn command(
+    token: Option<TokenHash>,
+    author: &Author,
+    (attempt, key): (u64, Option<Key>),
+    to: &str,
+    content: (&str, &str),
+) -> Command<'static> {
+    let routed = compose(author, to, content, attempt)
+        .expect("valid")
+        .to_routed();
+    sending::Command::Send {
+        token,
+        author: author.clone(),
+        attempt,
+        key,
+        tag_len: routed.tag_len,
+        message: Data(routed.bytes),
+    }
+    .into()
+}
+
+fn compose(
+    author: &Author,
+    to: &str,
+    (text, xml): (&str, &str),
+    attempt: u64,
+) -> Result<Stanza, StreamError> {
+    let draft = Draft {
+        from: &author.jid,
+        to: &jid(to),
+        is_for_room: to.ends_with(ROOMS),
+        text,
+        xml,
+    };
+    draft.compose(attempt, crate::framer::Limits::default())
+}
+
+fn jid(text: &str) -> Jid {
+    Jid::parse(text).expect("an address")
+}
+
+#[test]
+fn a_key_has_one_effect_for_a_day_and_belongs_to_its_caller() {
+    let mut place = Place::with_room(&["ann"]);
+    let send = |place: &mut Place, text, caller| {
+        place.post_with(&author("cat"), ROOM, (text, ""), Some(caller))
+    };
+
+    let first = send(&mut place, "tea", "shop");
+    assert_eq!(shown(&first), "sent");
+    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
+    place.harness.wait(23 * 3600);
+    assert_eq!(send(&mut place, "tea", "shop"), first);
+    assert_eq!(send(&mut place, "cake", "shop"), Verdict::KeyReused);
+    assert_eq!(shown(&send(&mut place, "jam", "alerts")), "sent");
+
+    place.harness.wait(3700);
+    assert_eq!(shown(&send(&mut place, "cake", "shop")), "sent");
+    assert_eq!(place.heard("ann"), ["cat: tea", "cat: jam", "cat: cake"]);
+
+    place.post(&author("cat"), ROOM, "without a key");
+    place.harness.wait(25 * 3600);
+    let state = &sending::Sending::entry(&place.harness.router.modules).state;
+    assert_eq!(*state, sending::State::default());
+}
+
+#[test]
+fn both_users_must_exist_and_the_author_must_be_enabled() {
+    use crate::modules::accounts::{Command, DisabledBy};
+
+    let mut place = Place::new();
+    let disable = Command::Disable(author("dan").jid, DisabledBy::Administrator);
+    place.harness.propose(1, &disable.into());
+
+    for (from, to, expected) in [
+        ("ann", BOB, "sent"),
+        ("ann", "x@a.example.test", "sent"),
+        ("ann", "x@b.example.test", "remote-server-timeout"),
+        ("ann", "x@away.test", "remote-server-not-found"),
+        ("ann", "eve@example.test", "UnknownRecipient"),
+        ("ann", ROOM, "item-not-found"),
+        ("eve", BOB, "UnknownAuthor"),
+        ("dan", BOB, "DisabledAuthor"),
+    ] {
+        assert_eq!(
+            place.post(&author(from), to, "tea"),
+            expected,
+            "{from} {to}"
+        );
+    }
+}
+
+#[test]
+fn a_revoked_token_sends_nothing() {
+    let mut place = Place::with_room(&["ann"]);
+    let late = command(
+        Some(TokenHash::of("revoked")),
+        &author("cat"),
+        (1, None),
+        ROOM,
+        ("tea", ""),
+    );
+    place.harness.propose(1, &late);
+    assert_eq!(place.heard("ann"), [""; 0]);
+}
+
+#[test]
+fn a_room_takes_a_message_from_whoever_could_enter_and_speak() {
+    let password = [("passwordprotectedroom", "1"), ("roomsecret", "x")];
+    for (fields, affiliation, expected) in [
+        (&[][..], "none", "sent"),
+        (&[], "outcast", "forbidden"),
+        (&[("membersonly", "1")], "none", "forbidden"),
+        (&[("membersonly", "1")], "member", "sent"),
+        (&[("moderatedroom", "1")], "none", "forbidden"),
+        (&[("moderatedroom", "1")], "member", "sent"),
+        (&password, "member", "forbidden"),
+        (&password, "owner", "sent"),
+    ] {
+        let mut place = Place::with_room(&["ann"]);
+        assert_eq!(place.configure("ann", fields), "");
+        place.administrate(
+            "ann",
+            &format!("<item jid='{BOB}' affiliation='{affiliation}'/>"),
+        );
+
+        assert_eq!(
+            place.post(&author("bob"), ROOM, "tea"),
+            expected,
+            "{fields:?} {affiliation}"
+        );
+        assert_eq!(place.heard("ann").len(), usize::from(expected == "sent"));
+
+        place.post(&administrator(), ROOM, "cake");
+        assert_eq!(place.heard("ann"), ["example.test: cake"]);
+    }
+}
+
+#[test]
+fn an_occupant_who_has_lost_its_voice_cannot_speak_from_outside() {
+    let mut place = Place::with_room(&["ann", "bob"]);
+    assert_eq!(
+        place.administrate("ann", "<item nick='bob' role='visitor'/>"),
+        ""
+    );
+    assert_eq!(place.post(&author("bob"), ROOM, "tea"), "forbidden");
+}
+
+#[test]
+fn nobody_writes_under_the_nick_of_another_or_is_silenced_by_losing_its_own() {
+    let mut place = Place::with_room(&["ann"]);
+    place.presence(
+        "bob",
+        &format!("{ROOM}/cat"),
+        &format!("<x xmlns='{}'/>", ns::MUC),
+    );
+    place.forget();
+    let named = |nick: &str| Author {
+        nick: Some(nick.to_owned()),
+        ..administrator()
+    };
+
+    assert_eq!(place.post(&named("ann"), ROOM, "0"), "conflict");
+    place.post(&named("Alerts"), ROOM, "1");
+    place.post(&author("cat"), ROOM, "2");
+    place.post(&author("bob"), ROOM, "3");
+    assert_eq!(place.heard("ann"), ["Alerts: 1", "cat 2: 2", "cat: 3"]);
+}
+
+#[test]
+fn further_children_pass_the_checks_of_a_stream() {
+    let composed = |xml: &str| compose(&author("ann"), BOB, ("<&>", xml), 1);
+    let deep = "<a>".repeat(1000) + &"</a>".repeat(1000);
+    for xml in [
+        "<a>",
+        "<a b='",
+        "<p:a/>",
+        "&x;",
+        "<!-- -->",
+        "</message><message>",
+        "<![CDATA[",
+        &deep,
+    ] {
+        assert!(composed(xml).is_err(), "{xml}");
+    }
+
+    let forged = format!(
+        "<stanza-id xmlns='{}' by='{BOB}' id='1'/><a xmlns='urn:a'/>",
+        ns::STANZA_ID
+    );
+    let message = composed(&forged).expect("valid").to_routed();
+    let names: Vec<&str> = message.children().map(|it| it.name).collect();
+    assert_eq!(names, ["body", "origin-id", "a"]);
+    assert_eq!(message.child_text("body").as_deref(), Some("<&>"));
+}
