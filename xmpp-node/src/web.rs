@@ -38,6 +38,7 @@ pub(crate) fn about(name: &str) -> About {
         pages: &[
             ("/status", "Status"),
             ("/users", "Users"),
+            ("/groups", "Groups"),
             ("/rooms", "Rooms"),
             ("/domains", "Domains"),
             ("/federation", "Federation"),

@@ -24,6 +24,8 @@ mod error;
 #[cfg(feature = "v0_5")]
 mod events;
 mod federation;
+#[cfg(feature = "v0_5")]
+mod groups;
 mod invitation;
 mod jitsi;
 pub mod merge;
@@ -68,6 +70,8 @@ pub use self::error::{AdminError, ErrorCode};
 #[cfg(feature = "v0_5")]
 pub use self::events::*;
 pub use self::federation::*;
+#[cfg(feature = "v0_5")]
+pub use self::groups::*;
 pub use self::invitation::*;
 pub use self::jitsi::{
     Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
@@ -76,6 +80,8 @@ pub use self::jitsi::{
 use self::merge::{ImportedOwner, Merged};
 #[cfg(feature = "v0_5")]
 pub use self::names::{NameKind, NameVisitor};
+#[cfg(feature = "v0_5")]
+pub use self::rooms::RoomGroup;
 pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
@@ -138,6 +144,12 @@ declare::responses! {
     Rooms(Rooms),
     /// One chat room.
     Room(RoomDetails),
+    /// All groups, sorted by domain and name.
+    #[cfg(feature = "v0_5")]
+    Groups(Vec<Group>),
+    /// One group.
+    #[cfg(feature = "v0_5")]
+    Group(Box<GroupDetails>),
     /// Limits and budgets.
     Limits(ClusterLimits),
     /// The contact addresses.

@@ -77,7 +77,7 @@ const GROUPS: [(&str, &str); 7] = [
     ("Getting started", "init invite join demo"),
     (
         "Users and services",
-        "user room domain chat federation app callbridge jitsi web announce",
+        "user group room domain chat federation app callbridge jitsi web announce",
     ),
     ("Cluster and storage", "cluster acme store erasure abuse"),
     ("Backup and migration", "backup restore rescue data import"),
@@ -111,9 +111,13 @@ xmpp user reset-password juliet
 xmpp user invitation list
 xmpp user password juliet
 xmpp user remove juliet
+xmpp group list
+xmpp group add Everyone --everyone --room general
+xmpp group add Sales --member juliet --room sales
+xmpp group set Sales --add-member romeo --remove-member juliet
 xmpp room list
 xmpp room show team
-xmpp room add team --owner juliet@example.test --members-only
+xmpp room add team --owner juliet@example.test --private
 xmpp room set team --max-occupants 50
 xmpp room remove team
 xmpp room service list

@@ -36,6 +36,7 @@ mod enable;
 mod erasure;
 mod federation;
 mod fixes;
+mod group;
 mod guess;
 mod help;
 mod home;
@@ -88,6 +89,7 @@ use self::doctor::DoctorCommand;
 use self::domain::DomainCommand;
 use self::erasure::ErasureCommand;
 use self::federation::FederationCommand;
+use self::group::GroupCommand;
 pub(crate) use self::home::give;
 use self::host::init::InitCommand;
 use self::host::invite::InviteCommand;
@@ -166,6 +168,9 @@ enum Command {
     /// Manage users and their passwords.
     #[command(subcommand)]
     User(UserCommand),
+    /// Manage groups, whose members share contacts and rooms.
+    #[command(subcommand)]
+    Group(GroupCommand),
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
@@ -350,6 +355,7 @@ impl Cli {
             Command::Cluster(command) => command.execute(target, output).await,
             Command::Callbridge(command) => command.execute(target, output).await,
             Command::User(command) => command.execute(&self.target.client()?, output).await,
+            Command::Group(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
             Command::Announce(command) => command.execute(&target.client()?, output).await,
             Command::App(command) => command.execute(&target.client()?, output).await,

@@ -153,6 +153,7 @@ impl RoomCommand {
             Self::Service(command) => command.execute(client, output).await,
             Self::Review(review) => review.execute(client, output).await,
             Self::Add(change) => {
+                let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("added room {name}");
                 done(
@@ -162,14 +163,19 @@ impl RoomCommand {
                         name,
                         settings,
                         affiliations,
+                        bookmark,
                     },
                     &text,
                 )
                 .await
             }
             Self::Set { change, yes } => {
+                let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
-                if settings == RoomSettings::default() && affiliations.is_empty() {
+                if settings == RoomSettings::default()
+                    && affiliations.is_empty()
+                    && bookmark.is_none()
+                {
                     return Err(Failure::Usage(
                         "no change was specified; see `xmpp room set --help`".to_owned(),
                     ));
@@ -188,6 +194,7 @@ impl RoomCommand {
                         name,
                         settings,
                         affiliations,
+                        bookmark,
                     },
                     &text,
                 )

@@ -2,7 +2,7 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `erasure` must come first, `spam_reports` before `blocking`, `blocking` and `strangers` before all that deliver, `retraction` before `archive`, `archive` before `carbons`, `invitations` before `roster` and `disco`, `remote_presence` and `gateways` before `roster`, `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, and all that ask whether a leaving client was available must
+//! Among the others, `erasure` must come first, `spam_reports` before `blocking`, `blocking` and `strangers` before all that deliver, `retraction` before `archive`, `archive` before `carbons`, `invitations` before `roster` and `disco`, `remote_presence` and `gateways` before `roster`, `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, `muc` and `shared_roster` before `groups`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
@@ -44,6 +44,7 @@ modules! {
     devices::Devices(Command),
     sending::Sending(Command),
     shared_roster::SharedRoster(Command),
+    groups::Groups(Command),
     transfer::Transfer(Command),
     origins::Origins(Command),
     incarnation::Incarnations(Command),

@@ -21,6 +21,7 @@ mod events;
 mod export;
 mod federation;
 pub(crate) mod forwarding;
+mod groups;
 mod import;
 mod invitation;
 mod jitsi;
@@ -141,10 +142,14 @@ impl Node {
             ListRooms {} => self.list_rooms().await,
             FindRooms(search) => self.find_rooms(&search, caller).await,
             ShowStorage {} => self.storage().await?,
-            ShowRoom { name } => self.show_room(&name, caller)?,
+            ShowRoom { name } => self.show_room(&name)?,
             CreateRoom { name, settings, affiliations, bookmark } => self.put_room(&name, true, &settings, &affiliations, bookmark).await?,
             SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
+            ListGroups {} => self.list_groups(),
+            ShowGroup { name, domain } => self.show_group(&name, domain.as_deref())?,
+            SetGroup(change) => self.set_group(&change).await?,
+            RemoveGroup { name, domain } => self.remove_group(&name, domain.as_deref()).await?,
             PutDomain { domain, keep } => self.put_domain(self.changed_domain(*domain, &keep)?).await?,
             RemoveDomain { name, users } => {
                 self.require_unused("name", &name)?;
@@ -174,8 +179,9 @@ impl Node {
             LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
             RenameUser { name, new_name } => self.rename_user(&name, &new_name).await?,
             RevokeDevice { name, device } => self.revoke_device(&name, &device).await?,
-            InviteUser { name, domain, valid_seconds } => {
-                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds).await?
+            InviteUser { name, domain, valid_seconds, display_name, groups, rooms } => {
+                let welcome = self.invitee_welcome(display_name, groups, &rooms)?;
+                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome).await?
             },
             ResetPassword { name, valid_seconds } => self.reset_password(&name, valid_seconds).await?,
             ListUserInvitations { name } => self.list_user_invitations(name.as_deref())?,

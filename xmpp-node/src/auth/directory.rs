@@ -8,6 +8,7 @@
 mod comparison;
 mod conflicts;
 mod escaping;
+mod groups;
 mod hook;
 mod identity;
 mod ldap;
@@ -91,6 +92,8 @@ struct Person {
     modified: Option<u64>,
     /// `None` if the directory says nothing of shared groups.
     membership: Option<Membership>,
+    /// Its name for the group of all users, as the directory has it; empty if it has none.
+    display_name: String,
 }
 
 /// What the directory says of a log-in.

@@ -1,4 +1,4 @@
-//! The pages that administer users, rooms and domains, and that show storage and backups.
+//! The pages that administer users, groups, rooms and domains, and that show storage and backups.
 //!
 //! They know the cluster only by the requests of the admin API, which checks the visitor's role and logs each change. Each change has
 //! a page of its own: GET shows its form, and POST makes the change or shows the form again with the fault. Addresses travel in
@@ -9,6 +9,7 @@ mod backups;
 mod domains;
 mod federation;
 mod form;
+mod groups;
 mod managed;
 mod parts;
 mod rooms;
@@ -40,6 +41,7 @@ use crate::admin::{Control, fulfil};
 pub(super) fn router(control: Arc<dyn Control>) -> Router {
     let parts = [
         users::routes(),
+        groups::routes(),
         rooms::routes(),
         domains::routes(),
         federation::routes(),

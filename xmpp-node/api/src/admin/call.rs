@@ -347,6 +347,11 @@ declare::requests! {
         /// The room's owners, admins, members and outcasts.
         #[serde(default)]
         affiliations: Affiliations,
+        /// Whether all local members get a bookmark that joins the room automatically, and lose it with the
+        /// membership. Until this is set, only those do whom an administrator adds to a private room.
+        #[cfg(feature = "v0_5")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        bookmark: Option<bool>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
@@ -362,6 +367,11 @@ declare::requests! {
         /// The affiliations to change.
         #[serde(default)]
         affiliations: Affiliations,
+        /// Whether all local members get a bookmark that joins the room automatically, and lose it with the
+        /// membership. Until this is set, only those do whom an administrator adds to a private room.
+        #[cfg(feature = "v0_5")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        bookmark: Option<bool>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
@@ -374,6 +384,34 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [],
         scopes: [Rooms], names: [room("name", name)];
+    /// Lists the groups of all domains.
+    #[cfg(feature = "v0_5")]
+    "list_groups" ListGroups {} -> Vec<Group>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows a group with its members.
+    #[cfg(feature = "v0_5")]
+    "show_group" ShowGroup {
+        /// Name of the group.
+        name: String,
+        /// The domain of its members; by default the first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    } -> Box<GroupDetails>,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [name], change: [];
+    /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks accordingly.
+    #[cfg(feature = "v0_5")]
+    "set_group" SetGroup(body: Box<GroupChange>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [];
+    /// Removes a group. Its users and rooms continue to exist.
+    #[cfg(feature = "v0_5")]
+    "remove_group" RemoveGroup {
+        /// Name of the group.
+        name: String,
+        /// The domain of its members; by default the first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
     /// Shows the queue limits and module budgets.
     "show_limits" ShowLimits {} -> ClusterLimits,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -580,11 +618,23 @@ declare::requests! {
         /// The lifetime of the link, at most 90 days; by default 7 days.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         valid_seconds: Option<u32>,
+        /// The name by which others see the new user.
+        #[cfg(feature = "v0_5")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        display_name: Option<String>,
+        /// The groups of the new user, at most 16. A group that does not exist is created.
+        #[cfg(feature = "v0_5")]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        groups: Vec<String>,
+        /// Up to 16 further persistent rooms, of which the new user gets a membership and a bookmark.
+        #[cfg(feature = "v0_5")]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        rooms: Vec<String>,
     } -> InvitationLink,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds)],
+        check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds), count("rooms", rooms.len(), 0..=16)],
         object: [name.as_ref().or(domain.as_ref())?], change: [],
-        scopes: [Users], names: [invitee(name, domain)];
+        scopes: [Users], names: [invitee(name, domain), room("rooms", rooms)];
     /// Creates a single-use link with which a user sets a new password, which ends the user's sessions. It replaces an
     /// earlier link for that user.
     "reset_password" ResetPassword {

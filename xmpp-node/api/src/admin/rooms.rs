@@ -113,6 +113,19 @@ pub struct RoomSettings {
     pub archived: Option<bool>,
 }
 
+impl RoomSettings {
+    /// These settings for a private room, which apps can encrypt: members-only, unlisted and non-anonymous.
+    #[must_use]
+    pub fn private(self) -> Self {
+        Self {
+            members_only: Some(true),
+            public: Some(false),
+            non_anonymous: Some(true),
+            ..self
+        }
+    }
+}
+
 /// A role in a room (XEP-0045, 5.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -158,6 +171,24 @@ pub struct RoomDetails {
     pub occupants: Vec<Occupant>,
     /// The affiliations, sorted by address.
     pub affiliations: Vec<Affiliation>,
+    /// Whether all local members get a bookmark; absent if that was never set.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bookmark: Option<bool>,
+    /// The groups that have this room.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<RoomGroup>,
+}
+
+/// A group that has a room.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RoomGroup {
+    /// Name of the group.
+    pub name: String,
+    /// The domain of its members.
+    pub domain: String,
 }
 
 /// An occupant of a room.
@@ -186,4 +217,8 @@ pub struct Affiliation {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub self_registered: bool,
+    /// Whether this membership comes from a group, and ends with it. Setting the affiliation clears this.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_group: bool,
 }

@@ -115,6 +115,7 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             settings: RoomSettings::default(),
             affiliations: Affiliations::new(),
+            bookmark: None,
         },
         Request::SetRoom {
             name: name(),
@@ -123,8 +124,19 @@ fn the_tag_of_every_request_is_its_name() {
                 ..RoomSettings::default()
             },
             affiliations: Affiliations::from([(name(), AffiliationName::Owner)]),
+            bookmark: Some(true),
         },
         Request::DestroyRoom { name: name() },
+        Request::ListGroups {},
+        Request::ShowGroup {
+            name: name(),
+            domain: None,
+        },
+        Request::SetGroup(Box::default()),
+        Request::RemoveGroup {
+            name: name(),
+            domain: None,
+        },
         Request::ShowLimits {},
         Request::SetLimits(LimitChange {
             budgets: [(name(), None)].into(),
@@ -208,6 +220,9 @@ fn the_tag_of_every_request_is_its_name() {
             name: None,
             domain: None,
             valid_seconds: Some(1),
+            display_name: None,
+            groups: vec![name()],
+            rooms: Vec::new(),
         },
         Request::ResetPassword {
             name: name(),

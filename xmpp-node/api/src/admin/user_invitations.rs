@@ -22,11 +22,34 @@ pub struct UserInvitation {
     pub creator: Option<String>,
     /// When the invitation expires.
     pub expires: Timestamp,
+    /// The display name of the new user.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub display_name: String,
+    /// The groups of the new user.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    /// The addresses of further rooms of the new user.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rooms: Vec<String>,
 }
 
 impl UserInvitation {
     /// The range of lifetimes in seconds, up to 90 days.
     pub const SECONDS: RangeInclusive<u32> = 1..=90 * 86_400;
+
+    /// What the new user gets, as pairs of a label and a text.
+    #[cfg(feature = "v0_5")]
+    pub fn welcome(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let all = [
+            ("Display name", self.display_name.clone()),
+            ("Groups", self.groups.join(", ")),
+            ("Rooms", self.rooms.join(", ")),
+        ];
+        all.into_iter().filter(|(_, text)| !text.is_empty())
+    }
 
     /// Whether a text has the form of an [`id`](Self::id), and so is not a link.
     #[must_use]

@@ -12,6 +12,12 @@ use crate::{Failure, prompt};
 pub(crate) struct Change {
     /// Name of the room, or its full address if it is not in the default service.
     pub(super) name: String,
+    /// Make the room members-only, unlisted and fit for end-to-end encryption, and give its members a bookmark.
+    #[arg(long, conflicts_with_all = ["public", "members_only", "non_anonymous"])]
+    private: bool,
+    /// Give all local members a bookmark that joins the room automatically, and that ends with the membership.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    bookmark: Option<bool>,
     /// Make this address an owner. This option and the other affiliation options can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     owner: Vec<String>,
@@ -87,6 +93,10 @@ pub(super) struct Settings {
 }
 
 impl Change {
+    pub(super) fn bookmark(&self) -> Option<bool> {
+        self.bookmark.or_else(|| self.private.then_some(true))
+    }
+
     pub(super) fn read(self) -> Result<(RoomSettings, Affiliations), Failure> {
         let mut affiliations = Affiliations::new();
         for (addresses, affiliation) in [
@@ -115,6 +125,11 @@ impl Change {
         let settings = RoomSettings {
             password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
             ..self.settings.read()
+        };
+        let settings = if self.private {
+            settings.private()
+        } else {
+            settings
         };
         Ok((settings, affiliations))
     }

@@ -123,6 +123,7 @@ async fn affiliate(
                 name: room.clone(),
                 settings: RoomSettings::default(),
                 affiliations: batch.iter().map(|it| (it.clone(), new)).collect(),
+                bookmark: None,
             };
             client.call(&request).await?;
         }

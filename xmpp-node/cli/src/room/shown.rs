@@ -69,6 +69,17 @@ pub(super) fn render(details: &RoomDetails) -> String {
     for (name, value) in settings.as_object().into_iter().flatten() {
         let _ = writeln!(text, "Setting   : {} = {value}", name.replace('_', "-"));
     }
+    if let Some(bookmark) = details.bookmark {
+        let _ = writeln!(text, "Setting   : bookmark = {bookmark}");
+    }
+    for group in &details.groups {
+        let _ = writeln!(
+            text,
+            "Group     : {} in {}",
+            inline(&group.name),
+            group.domain
+        );
+    }
     for occupant in &details.occupants {
         let (nick, jid, role) = (
             inline(&occupant.nick),
@@ -80,6 +91,7 @@ pub(super) fn render(details: &RoomDetails) -> String {
     for known in &details.affiliations {
         let note = match &known.reason {
             Some(reason) => format!(" ({})", inline(reason)),
+            None if known.by_group => " (through a group)".to_owned(),
             None if known.self_registered => " (possibly self-registered)".to_owned(),
             None => String::new(),
         };
@@ -132,7 +144,10 @@ mod tests {
                 affiliation: "owner".to_owned(),
                 reason: None,
                 self_registered: false,
+                by_group: false,
             }],
+            bookmark: None,
+            groups: Vec::new(),
         };
         let text = render(&details);
         for line in [

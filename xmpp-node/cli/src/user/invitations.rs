@@ -23,6 +23,15 @@ pub(crate) struct Invite {
     /// Domain in which the person chooses a name [default: the first domain].
     #[arg(long, value_parser = typed_name, conflicts_with = "name")]
     domain: Option<String>,
+    /// Name by which others see the new user.
+    #[arg(long, value_name = "TEXT")]
+    display_name: Option<String>,
+    /// Group whose contacts and rooms the new user gets. It is created if it does not exist. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    group: Vec<String>,
+    /// Further room that the new user joins. Can be repeated.
+    #[arg(long, value_name = "ROOM")]
+    room: Vec<String>,
     /// Lifetime of the link, such as 12h or 30d. The maximum is 90d [default: 7d].
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     valid_for: Option<u32>,
@@ -97,9 +106,13 @@ impl Invite {
             name: self.name,
             domain: self.domain,
             valid_seconds: self.valid_for,
+            display_name: self.display_name,
+            groups: self.group,
+            rooms: self.room,
         };
         let link = client.request(request).await?;
-        Answer::of(output, &link, || render_link(&link, self.qr))
+        let notes = crate::group::notes_for(client, &link.invitation).await;
+        Answer::of(output, &link, || render_link(&link, self.qr) + &notes)
     }
 }
 
@@ -211,6 +224,9 @@ fn render_list(list: &UserInvitations) -> String {
             _ => it.address.clone(),
         };
         text += &line([&it.id, it.kind.as_str(), &it.expires.shown(), &address]);
+        for (label, value) in it.welcome() {
+            text += &line(["", "", "", &format!("{label}: {value}")]);
+        }
     }
     let inviters = list.inviters.iter().map(String::as_str);
     let inviters: Vec<&str> = ["administrators"].into_iter().chain(inviters).collect();

@@ -41,6 +41,10 @@ pub(crate) enum Event<'a> {
     UserCreated(BareJid<'a>),
     /// A user or guest is about to be removed.
     UserRemoving(BareJid<'a>),
+    /// A user has joined or left each of these shared groups.
+    GroupsChanged(BareJid<'a>, &'a [String]),
+    /// A user was disabled, enabled or linked to a directory.
+    AccountChanged(BareJid<'a>),
     /// A directory has added a user.
     Provisioned(BareJid<'a>),
     /// The lists of this user may name renamed users by their old JIDs.
@@ -78,6 +82,12 @@ pub(crate) enum Event<'a> {
     Room(BareJid<'a>, muc::RoomEvent<'a>),
     /// A message of this user was accepted that no session has sent, and that is not for a room.
     Posted(&'a Jid, &'a RoutedStanza),
+    /// The affiliation of this address with a room was set. The room has not reacted to that yet.
+    Affiliated(BareJid<'a>, &'a str),
+    /// The service of this room is about to get other owners or senders.
+    ServiceListsChanging(BareJid<'a>),
+    /// An administrator has changed a room. These users are new members who must learn of it.
+    RoomAdministered(BareJid<'a>, &'a [Jid]),
     /// A moderator has removed the message with this id in a room. If archived, it was in this row.
     Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
     /// A message to this user or in this room was removed, or a recipient may no longer read it.

@@ -177,6 +177,7 @@ impl Module for Accounts {
                 (Some(user), Step::Suspend) => disable(cx, user, DisabledBy::Erasure),
                 (Some(user), Step::Resume) => {
                     cx.change_user(THIS, user, |it| it.lift(DisabledBy::Erasure, level));
+                    cx.emit(Event::AccountChanged(user));
                 }
                 (None, _) | (_, Step::Erase) => {}
             },
@@ -219,6 +220,7 @@ impl Module for Accounts {
                         it.overrule(reason, level);
                     }
                 });
+                cx.emit(Event::AccountChanged(user));
             }
             Command::EndSession(client) => {
                 let session = || {
@@ -321,6 +323,7 @@ fn link(
         it.lift(DisabledBy::Directory, level);
         it.set_exempt(false, level);
     });
+    cx.emit(Event::AccountChanged(user));
     Ok(())
 }
 
@@ -334,6 +337,7 @@ pub(super) fn disable(cx: &mut Effects<'_>, user: BareJid<'_>, by: DisabledBy) {
 
     cx.change_user(THIS, user, |it| it.add_reason(by, level));
     cx.revoke(user);
+    cx.emit(Event::AccountChanged(user));
 }
 
 /// Lifts the reason of an import.
@@ -342,6 +346,7 @@ pub(super) fn enable(cx: &mut Effects<'_>, user: BareJid<'_>) {
     cx.change_user(THIS, user, |it| {
         it.lift(DisabledBy::of_import(level), level)
     });
+    cx.emit(Event::AccountChanged(user));
 }
 
 pub(super) fn set_lacking(cx: &mut Effects<'_>, user: BareJid<'_>, new: Option<Hash>) {

@@ -8,9 +8,11 @@
 //! |---|---|
 //! | `table` | the pending invitations, and their limits |
 //! | `links` | the hash of a token, and the links that contain the token |
+//! | `creation` | the invitations of administrators |
 //! | `adhoc` | the commands by which users create invitations (XEP-0401) |
 
 mod adhoc;
+mod creation;
 mod links;
 mod table;
 
@@ -19,9 +21,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::adhoc::with_token;
+use self::creation::create;
 pub use self::links::{PAGE_PATH, TokenHash, base_url, page_url};
 pub use self::table::{Invitation, Kind, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
+use super::groups::Welcome;
 use super::roster::{self, Subscription};
+use super::shared_roster::Membership;
 use super::{abuse, accounts, blocking, erasure, incarnation};
 use crate::jid::{BareJid, Jid, nodeprep};
 use crate::module::{Envelope, Event, Fact, Iq, Module, Outcome, RenameObstacle};
@@ -69,6 +74,19 @@ pub enum Command {
     SetInviters(BTreeSet<String>),
     /// Replaces [`Table::url`].
     SetUrl(Option<String>),
+    /// [`Self::Create`] for an account that starts with a [`Welcome`], from [`Level::GROUP_ROOMS`] on.
+    CreateWithWelcome {
+        /// The hash of its token.
+        hash: TokenHash,
+        /// The user, or a domain in which the invitee chooses a name.
+        address: Jid,
+        /// Its lifetime.
+        seconds: u32,
+        /// The display name and the groups. Groups that do not exist are created.
+        membership: Membership,
+        /// The rooms.
+        rooms: Vec<Jid>,
+    },
 }
 
 /// The settings, and all invitations, of which some may no longer be valid.
@@ -245,7 +263,20 @@ impl Module for Invitations {
                 address,
                 is_reset,
                 seconds,
-            } => return create(cx, hash, address, is_reset, seconds),
+            } => return create(cx, hash, address, is_reset, seconds, Welcome::default()),
+            Command::CreateWithWelcome { .. } if cx.level() < Level::GROUP_ROOMS => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::CreateWithWelcome {
+                hash,
+                address,
+                seconds,
+                membership,
+                rooms,
+            } => {
+                let welcome = Welcome::new(cx, membership, rooms)?;
+                return create(cx, hash, address, false, seconds, welcome);
+            }
             Command::Redeem {
                 hash,
                 user,
@@ -293,38 +324,6 @@ impl Module for Invitations {
     }
 }
 
-fn create(
-    cx: &mut Effects<'_>,
-    hash: TokenHash,
-    address: Jid,
-    is_reset: bool,
-    seconds: u32,
-) -> Result<(), ConfigureError> {
-    let generation = generation(cx, &address);
-    if !cx.is_local(address.domain()) || !address.is_bare() {
-        return Err(ConfigureError::Unknown);
-    } else if is_reset {
-        accounts::registered(cx, &address)?;
-    } else if generation.is_some() {
-        return Err(ConfigureError::Exists);
-    } else if cx.level() >= Level::CONFUSABLE_NAMES
-        && address
-            .entity()
-            .is_some_and(|it| cx.confusable_user(it).is_some())
-    {
-        return Err(ConfigureError::Confusable);
-    }
-
-    let invitation = Invitation {
-        kind: if is_reset { Kind::Reset } else { Kind::Account },
-        address,
-        creator: None,
-        generation: generation.unwrap_or_default(),
-        expires: cx.now() + 1000 * u64::from(seconds),
-    };
-    cx.change_state(THIS, |it| it.insert(hash, invitation))
-}
-
 fn redeem(
     cx: &mut Effects<'_>,
     hash: TokenHash,
@@ -340,7 +339,10 @@ fn redeem(
         Kind::Reset => {
             abuse::Abuse::command(cx, abuse::Command::LockOut(jid.clone(), Some(sealed)))?;
         }
-        _ => cx.put_user(user, &sealed, most)?,
+        _ => {
+            cx.put_user(user, &sealed, most)?;
+            invitation.welcome.give(cx, user);
+        }
     }
     cx.change_state(THIS, |it| it.remove(hash));
     if let Some(inviter) = invitation.inviter() {

@@ -32,6 +32,7 @@
 //! | `rights` | a change of rights applies to those who are inside |
 //! | `registration` | members reserve their nicks |
 //! | `self_registered` | members who may have added themselves, and await a review |
+//! | `granted` | members whom a group or an administrator has added |
 //! | `extras` | the archive switch, and the reasons of bans |
 //! | `privacy` | fields of a form that cannot be ignored |
 //! | `removal` | what ends with a user or a domain |
@@ -77,6 +78,7 @@ mod discovery;
 mod errors;
 mod extension;
 mod extras;
+mod granted;
 mod guards;
 mod history;
 mod invitations;
@@ -127,6 +129,7 @@ pub(super) use self::extension::{
 };
 pub use self::extras::RoomExtras;
 pub(super) use self::extras::set_extras;
+pub(super) use self::granted::{is_shut_to, set_group_member, try_add_member};
 pub(super) use self::guards::{is_banned, may_know};
 pub use self::occupants::Occupants;
 pub(super) use self::owner::destroy_room;
@@ -239,7 +242,9 @@ impl Module for Muc {
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
-            Command::Put { room, change } => commands::put_room(cx, &room, &change),
+            Command::Put { room, change } => {
+                commands::administer(cx, &room, &change, &RoomExtras::default(), None)
+            }
             Command::PutService(service, policy) => {
                 commands::put_service(cx, RoomService { policy, ..*service }, None)
             }
@@ -253,7 +258,16 @@ impl Module for Muc {
                 room,
                 change,
                 extras,
-            } => commands::put_room_with_extras(cx, &room, &change, &extras),
+            } => commands::administer(cx, &room, &change, &extras, None),
+            Command::PutWithBookmark { .. } if cx.level() < Level::GROUP_ROOMS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::PutWithBookmark {
+                room,
+                change,
+                extras,
+                bookmark,
+            } => commands::administer(cx, &room, &change, &extras, Some(bookmark)),
             Command::PutServiceWithArchive(service, policy, archived) => {
                 commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
             }

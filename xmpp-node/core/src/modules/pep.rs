@@ -18,6 +18,7 @@
 //! | `discovery` | what a bare JID says of itself |
 //! | `bookmarks`, `private_storage` | one list behind XEP-0402, XEP-0411 and private storage |
 //! | `gateway` | what a gateway may do for a user |
+//! | `provisioning` | bookmarks and nicks that the server publishes for a user |
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
@@ -35,6 +36,7 @@ pub(super) mod markers;
 mod nodes;
 mod notifications;
 pub(super) mod private_storage;
+pub(super) mod provisioning;
 mod publishing;
 mod reading;
 mod refusal;

@@ -2,20 +2,21 @@
 //!
 //! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays them over what a user has stored.
 //!
-//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`] groups.
+//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`] groups,
+//! and in one *automatic* group, which the module `groups` assigns.
+
+mod state;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use self::state::{Group, Groups, Member, key};
 use super::accounts;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, Stored};
-use crate::router::{
-    ChecksummedMap, ConfigureError, Effects, Level, Position, Router, Shared, checksum,
-    checksum_numbers,
-};
-use crate::user_list::{OVERHEAD, TEXT_BYTES};
+use crate::module::{Event, Module};
+use crate::router::{ConfigureError, Effects, Level, Position, Router};
+use crate::user_list::TEXT_BYTES;
 
 /// The most members of a group. Each log-in of one of them sends a presence to all others.
 pub const MEMBERS: usize = 1000;
@@ -69,6 +70,16 @@ impl Membership {
             )
         }
     }
+
+    /// The same with one more group, whatever the bounds.
+    pub(super) fn with(&self, group: Option<&String>) -> Self {
+        let mut all = self.clone();
+        if let Some(group) = group.filter(|it| !self.groups.contains(it)) {
+            all.groups.push(group.clone());
+            all.groups.sort();
+        }
+        all
+    }
 }
 
 /// The name and the groups of the user with this bare JID, if it has any.
@@ -84,65 +95,34 @@ pub fn has_room(router: &Router, user: &str, name: &str) -> bool {
     group.is_none_or(|it| it.members.len() < MEMBERS || it.members.get(user).is_some())
 }
 
-/// A user's membership and the position of its last change. Most users have none, and pay one word.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Member(Option<Shared<(Membership, Position)>>);
-
-/// All groups, by `domain/name`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Groups {
-    all: BTreeMap<String, Shared<Group>>,
-    checksum: u64,
+/// All groups of the user with this bare JID, including the automatic one.
+pub fn groups_of<'a>(
+    router: &'a Router,
+    user: &str,
+) -> impl Iterator<Item = &'a String> + Clone + use<'a> {
+    let named = membership(router, user).map_or(&[][..], |it| &it.groups[..]);
+    let automatic = automatic(router, user).filter(|it| !named.contains(it));
+    named.iter().chain(automatic)
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Group {
-    members: ChecksummedMap<String, ()>,
-    changed: Position,
+/// The domain and the name of each group that has members.
+pub fn names(router: &Router) -> impl Iterator<Item = (&str, &str)> {
+    router
+        .state(THIS)
+        .all
+        .keys()
+        .filter_map(|it| it.split_once('/'))
 }
 
-impl Stored for Member {
-    /// Includes its entries in the groups.
-    fn size(&self) -> u64 {
-        self.0.as_ref().map_or(0, |it| {
-            let texts = it.0.groups.iter().chain([&it.0.name]);
-            texts.map(|it| it.len() as u64 + OVERHEAD).sum()
-        })
-    }
-
-    fn checksum(&self) -> u64 {
-        self.0.as_ref().map_or(0, |it| checksum(&it.1))
-    }
-}
-
-impl Stored for Groups {
-    fn size(&self) -> u64 {
-        0
-    }
-
-    fn checksum(&self) -> u64 {
-        self.checksum
-    }
-}
-
-impl Groups {
-    fn set(&mut self, user: BareJid<'_>, group: &str, is_member: bool, position: Position) {
-        let key = key(user, group);
-        let mut group = self.all.remove(&key).unwrap_or_default();
-        let Group { members, changed } = group.to_mut();
-        match is_member {
-            true => members.insert(user.to_string(), ()),
-            false => members.remove(user.as_str()),
-        };
-        *changed = position;
-        self.checksum = checksum_numbers([self.checksum, checksum(&key), members.checksum()]);
-        if !members.is_empty() {
-            self.all.insert(key, group);
-        }
-        if self.all.is_empty() {
-            self.checksum = 0;
-        }
-    }
+/// The bare JIDs of the members of a group, sorted.
+#[must_use]
+pub fn members_of<'a>(
+    router: &'a Router,
+    domain: &str,
+    name: &str,
+) -> impl ExactSizeIterator<Item = &'a String> + use<'a> {
+    let group = router.state(THIS).all.get(&key(domain, name));
+    group.map(|it| it.members.keys()).unwrap_or_default()
 }
 
 impl Module for SharedRoster {
@@ -166,9 +146,15 @@ impl Module for SharedRoster {
         let Some(own) = membership(cx, new.as_str()).cloned() else {
             return;
         };
+        let automatic = replace_automatic(cx, old, None);
+        let own = own.with(automatic.as_ref());
+        replace_automatic(cx, new, automatic);
+
         regroup(cx, new, &Membership::default(), &own);
         regroup(cx, old, &own, &Membership::default());
-        let colleagues = members(cx, new, &own).into_iter().filter_map(BareJid::of);
+        let colleagues = members(cx, new, &own.groups)
+            .into_iter()
+            .filter_map(BareJid::of);
         let online = colleagues.filter(|it| !cx.sessions_of(*it).is_empty());
         let online: Vec<Jid> = online.map(BareJid::to_jid).collect();
         for colleague in online.iter().filter_map(Jid::entity) {
@@ -179,11 +165,12 @@ impl Module for SharedRoster {
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, Member(member): Member) {
         let Some(old) = member else { return };
-        let former: Vec<String> = members(cx, user, &old.0)
+        let old = old.0.with(replace_automatic(cx, user, None).as_ref());
+        let former: Vec<String> = members(cx, user, &old.groups)
             .into_iter()
             .map(str::to_owned)
             .collect();
-        regroup(cx, user, &old.0, &Membership::default());
+        regroup(cx, user, &old, &Membership::default());
         for colleague in former.iter().filter_map(|it| BareJid::of(it)) {
             cx.emit(Event::Regrouped(user, colleague, false));
         }
@@ -203,15 +190,17 @@ pub(super) fn import(
     is_whole.then_some(()).ok_or(ConfigureError::Full)
 }
 
-fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), ConfigureError> {
+pub(super) fn set(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    new: Membership,
+) -> Result<(), ConfigureError> {
     let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
     if new == old {
         return Ok(());
     }
-    let is_full = |name: &String| {
-        group(cx, user, name).is_some_and(|it| it.members.len() >= MEMBERS)
-            || cx.claim_for(THIS, user, 1).is_err()
-    };
+    let is_full =
+        |name: &String| !has_room(cx, user.as_str(), name) || cx.claim_for(THIS, user, 1).is_err();
     if new
         .groups
         .iter()
@@ -219,6 +208,37 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
     {
         return Err(ConfigureError::Full);
     }
+
+    let automatic = automatic(cx, user.as_str()).cloned();
+    replace(cx, user, new, automatic);
+    Ok(())
+}
+
+pub(super) fn automatic<'a>(router: &'a Router, user: &str) -> Option<&'a String> {
+    router.state(THIS).automatic.get(user)
+}
+
+/// Replaces the automatic group of a user. The new one must [have room](has_room).
+pub(super) fn set_automatic(cx: &mut Effects<'_>, user: BareJid<'_>, group: Option<String>) {
+    let named = membership(cx, user.as_str()).cloned().unwrap_or_default();
+    let before = colleagues(cx, user).len();
+    let told = replace(cx, user, named, group);
+
+    // Each of the two users gets a roster push and a presence.
+    cx.add_work(before.max(colleagues(cx, user).len()) + 4 * told);
+}
+
+/// Stores the groups of a user, and tells its colleagues. Returns how many of them were told.
+fn replace(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    named: Membership,
+    automatic: Option<String>,
+) -> usize {
+    let new = named.with(automatic.as_ref());
+    let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
+    let old = old.with(replace_automatic(cx, user, automatic).as_ref());
+
     let mut changed: BTreeMap<String, bool> = BTreeMap::new();
     let is_online = |it: &str| {
         BareJid::of(it)
@@ -226,7 +246,9 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
             .is_some_and(|it| !it.sessions.is_empty())
     };
     let is_user_online = is_online(user.as_str());
-    let colleagues = [&old, &new].map(|it| members(cx, user, it)).concat();
+    let colleagues = [&old, &new]
+        .map(|it| members(cx, user, &it.groups))
+        .concat();
     for jid in colleagues {
         if !is_user_online && !is_online(jid) {
             continue;
@@ -238,15 +260,40 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
             changed.insert(jid.to_owned(), before.is_empty() != after.is_empty());
         }
     }
+
     regroup(cx, user, &old, &new);
     let position = cx.reserve(1);
-    cx.change_user(THIS, user, |it| it.0 = Some((new, position).into()));
+    cx.change_user(THIS, user, |it| it.0 = Some((named, position).into()));
+
+    let told = changed.len();
     for (jid, is_new_or_gone) in changed {
         if let Some(colleague) = BareJid::of(&jid) {
             cx.emit(Event::Regrouped(user, colleague, is_new_or_gone));
         }
     }
-    Ok(())
+    let both = old.groups.iter().chain(&new.groups);
+    let joined_or_left = both.filter(|it| old.groups.contains(it) != new.groups.contains(it));
+    cx.emit(Event::GroupsChanged(
+        user,
+        &Vec::from_iter(joined_or_left.cloned()),
+    ));
+    told
+}
+
+/// Returns the former one, and leaves the lists of members as they are.
+fn replace_automatic(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    group: Option<String>,
+) -> Option<String> {
+    let level = cx.level();
+    cx.change_state(THIS, |groups| {
+        let all = groups.automatic.get_mut(level)?;
+        match group {
+            Some(group) => all.insert(user.to_string(), group),
+            None => all.remove(user.as_str()),
+        }
+    })
 }
 
 fn regroup(cx: &mut Effects<'_>, user: BareJid<'_>, old: &Membership, new: &Membership) {
@@ -259,11 +306,20 @@ fn regroup(cx: &mut Effects<'_>, user: BareJid<'_>, old: &Membership, new: &Memb
 }
 
 /// The other members of these groups, sorted.
-fn members<'a>(router: &'a Router, user: BareJid<'_>, of: &Membership) -> Vec<&'a str> {
-    let groups = of.groups.iter().filter_map(|it| group(router, user, it));
-    let all = groups.flat_map(|it| it.members.keys()).map(String::as_str);
+fn members<'a, 'b>(
+    router: &'a Router,
+    user: BareJid<'_>,
+    of: impl IntoIterator<Item = &'b String>,
+) -> Vec<&'a str> {
+    let groups = of.into_iter().filter_map(|it| group(router, user, it));
+    let groups: Vec<&Group> = groups.collect();
+    let all = groups
+        .iter()
+        .copied()
+        .flat_map(|it| it.members.keys())
+        .map(String::as_str);
     let mut all: Vec<&str> = all.filter(|it| *it != user.as_str()).collect();
-    if of.groups.len() > 1 {
+    if groups.len() > 1 {
         all.sort_unstable();
         all.dedup();
     }
@@ -272,9 +328,7 @@ fn members<'a>(router: &'a Router, user: BareJid<'_>, of: &Membership) -> Vec<&'
 
 /// The bare JIDs of all who share a group with a user, sorted.
 pub(super) fn colleagues<'a>(router: &'a Router, user: BareJid<'_>) -> Vec<&'a str> {
-    let own = is_used(router)
-        .then(|| membership(router, user.as_str()))
-        .flatten();
+    let own = is_used(router).then(|| groups_of(router, user.as_str()));
     own.map_or_else(Vec::new, |own| members(router, user, own))
 }
 
@@ -287,11 +341,9 @@ pub(super) fn common<'a>(
     let is_possible = is_used(router)
         && other != user.as_str()
         && BareJid::of(other).is_some_and(|it| it.domain() == user.domain());
-    let both = is_possible
-        .then(|| membership(router, user.as_str()).zip(membership(router, other)))
-        .flatten();
+    let both = is_possible.then(|| (groups_of(router, user.as_str()), groups_of(router, other)));
     both.into_iter()
-        .flat_map(|(own, other)| own.groups.iter().filter(|it| other.groups.contains(it)))
+        .flat_map(|(own, other)| own.filter(move |name| other.clone().any(|it| it == *name)))
 }
 
 pub(super) fn are_colleagues(router: &Router, user: BareJid<'_>, other: &str) -> bool {
@@ -302,7 +354,7 @@ pub(super) fn are_colleagues(router: &Router, user: BareJid<'_>, other: &str) ->
 pub(super) fn changed(router: &Router, user: BareJid<'_>) -> Position {
     let own = router.user_state(THIS, user).and_then(|it| it.0.as_ref());
     own.map_or((0, 0), |own| {
-        let groups = own.0.groups.iter().filter_map(|it| group(router, user, it));
+        let groups = groups_of(router, user.as_str()).filter_map(|it| group(router, user, it));
         groups.map(|it| it.changed).fold(own.1, Ord::max)
     })
 }
@@ -313,9 +365,9 @@ fn is_used(router: &Router) -> bool {
 }
 
 fn group<'a>(router: &'a Router, user: BareJid<'_>, name: &str) -> Option<&'a Group> {
-    router.state(THIS).all.get(&key(user, name)).map(|it| &**it)
-}
-
-fn key(user: BareJid<'_>, group: &str) -> String {
-    format!("{}/{group}", user.domain())
+    router
+        .state(THIS)
+        .all
+        .get(&key(user.domain(), name))
+        .map(|it| &**it)
 }

@@ -13,6 +13,7 @@ mod devices;
 mod domains;
 mod entry;
 mod frozen;
+mod groups;
 mod incarnations;
 mod invitations;
 mod jitsi;

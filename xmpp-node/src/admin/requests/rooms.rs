@@ -5,10 +5,11 @@ mod services;
 
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
-use xmpp_core::modules::{erasure, muc};
+use xmpp_core::modules::{erasure, groups, muc};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{
-    AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomPage, Rooms, Search,
+    AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomGroup, RoomPage,
+    Rooms, Search,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
@@ -172,20 +173,22 @@ impl Node {
             affiliation: affiliation.as_str().to_owned(),
             reason: room.ban_reasons().get(jid).cloned(),
             self_registered: self_registered.contains(jid),
+            by_group: room.is_group_member(jid),
         };
         let summary = shown(&router, &name, room);
         let groups = groups::of_room(&router, &summary.jid).into_iter();
-        let groups = groups.filter(|(domain, _)| sees(caller, &router, domain));
         let groups = groups.map(|(domain, name)| RoomGroup {
             name: name.to_owned(),
             domain: domain.to_owned(),
         });
 
         Ok(RoomDetails {
-            room: shown(&router, &name, room),
+            room: summary,
             settings: changes::settings(&room.settings, room.is_archived()),
             occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
+            bookmark: room.bookmark(),
+            groups: groups.collect(),
         })
     }
 
@@ -256,7 +259,7 @@ impl Node {
     }
 
     /// The normalised name of an existing room.
-    fn known_room(&self, name: &str) -> Result<String, AdminError> {
+    pub(super) fn known_room(&self, name: &str) -> Result<String, AdminError> {
         let known = self.room_name(name).ok();
         let known = known.filter(|name| self.streams.applied.router().room(name).is_some());
         known.ok_or_else(|| self.unknown_room(name))

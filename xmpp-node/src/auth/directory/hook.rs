@@ -135,6 +135,7 @@ impl Hook {
                 subject: subject(user_id)?,
                 aliases: Vec::new(),
                 modified: None,
+                display_name: name.clone().unwrap_or_default(),
                 membership: groups
                     .map(|it| membership(&name.unwrap_or_default(), it.iter().map(String::as_str))),
             })),

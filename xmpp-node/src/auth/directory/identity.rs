@@ -150,6 +150,7 @@ mod tests {
             aliases: subjects[1..].iter().map(|it| (*it).to_owned()).collect(),
             modified: Some(100),
             membership: None,
+            display_name: String::new(),
         }
     }
 

@@ -60,6 +60,7 @@ impl Directory {
             aliases: Vec::new(),
             modified: None,
             membership: None,
+            display_name: String::new(),
         })
     }
 }

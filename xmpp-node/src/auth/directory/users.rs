@@ -335,18 +335,8 @@ impl Users<'_> {
         }
     }
 
-    /// The groups of a person that have room for it. The others would be refused again at each comparison.
     fn groups(&self, person: &Person) -> Option<Membership> {
-        let (mut wanted, address) = (person.membership.clone()?, self.address(&person.local));
-        let router = self.applied.router();
-        wanted
-            .groups
-            .retain(|group| shared_roster::has_room(&router, &address, group));
-        Some(if wanted.groups.is_empty() {
-            Membership::default()
-        } else {
-            wanted
-        })
+        person.wanted_membership(&self.applied.router(), &self.address(&person.local))
     }
 
     fn state(&self, local: &str) -> (Option<Account>, Membership) {

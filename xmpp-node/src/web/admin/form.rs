@@ -62,6 +62,15 @@ impl Form {
         self.get(name).trim().replace("\r\n", "\n")
     }
 
+    /// The lines of a field that are not blank, each trimmed.
+    pub(super) fn lines(&self, name: &str) -> Vec<String> {
+        let lines = self.get(name).lines().map(str::trim);
+        lines
+            .filter(|it| !it.is_empty())
+            .map(str::to_owned)
+            .collect()
+    }
+
     pub(super) fn is_checked(&self, name: &str) -> bool {
         !self.get(name).is_empty()
     }

@@ -110,6 +110,7 @@ async fn show(admin: Admin, form: Form) -> Page {
             html! {
                 (it.affiliation)
                 @if let Some(reason) = &it.reason { ": " (text(reason)) }
+                @if it.by_group { " " span.sub { "through a group" } }
                 @if it.self_registered { " " (badge(Mood::Watch, "possibly self-registered")) }
             },
             html! { @if admin.may_change() { a href=(change) { "Change" span.unseen { " the affiliation of " (text(&it.jid)) } } } },
@@ -119,6 +120,15 @@ async fn show(admin: Admin, form: Form) -> Page {
         h1 { (text(jid)) }
         (report(&form, &changes::REPORTS))
         p.lead { "Created " (when(details.room.created)) " UTC; " (kind(&details.room)) }
+        @if !details.groups.is_empty() {
+            p.lead {
+                "Groups: "
+                @for (at, it) in details.groups.iter().enumerate() {
+                    @if at > 0 { ", " }
+                    a href=(super::groups::link(&it.name, &it.domain)) { (text(&it.name)) }
+                }
+            }
+        }
         (admin.actions(actions))
         div.columns {
             div {

@@ -124,7 +124,7 @@ fn account(user: &UserDetails) -> Markup {
         @if user.groups.is_empty() { "None" }
         @for (at, group) in user.groups.iter().enumerate() {
             @if at > 0 { ", " }
-            a href=(url(SECTION, &[("text", group)])) { (text(group)) }
+            a href=(super::groups::link(group, user.jid.rsplit('@').next().unwrap_or_default())) { (text(group)) }
         }
     };
     rows([

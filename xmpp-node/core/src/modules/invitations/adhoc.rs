@@ -13,7 +13,7 @@ use crate::jid::Jid;
 use crate::module::{Iq, Outcome, Target};
 use crate::modules::{abuse, disco};
 use crate::ns;
-use crate::router::{ConfigureError, Effects};
+use crate::router::{Added, ConfigureError, Effects};
 use crate::stanza::{self, RoutedStanza};
 use crate::xml::{Xml, element};
 
@@ -88,6 +88,7 @@ fn execute(cx: &mut Effects<'_>, iq: &Iq<'_>, node: &str, user: Jid) -> Outcome 
         (false, None) => (Kind::ContactOrAccount, None),
     };
     let invitation = Invitation {
+        welcome: Added::default(),
         kind,
         address: address.unwrap_or_else(|| user.clone()),
         generation: generation(cx, &user).unwrap_or_default(),

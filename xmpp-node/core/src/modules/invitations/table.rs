@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize};
 use super::TokenHash;
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
+use crate::modules::groups::Welcome;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ConfigureError, LargeMap, checksum, checksum_numbers,
+    Added, ChecksumHasher, ChecksumInput, ConfigureError, LargeMap, Level, checksum,
+    checksum_numbers,
 };
 
 /// The maximum number of invitations that administrators have created.
@@ -50,6 +52,8 @@ pub struct Invitation {
     pub(super) generation: u32,
     /// When it expires, in milliseconds since 1970.
     pub expires: u64,
+    /// What the new user gets.
+    pub welcome: Added<{ Level::GROUP_ROOMS.0 }, Welcome>,
 }
 
 impl Invitation {
@@ -237,11 +241,13 @@ impl ChecksumInput for Invitation {
             creator,
             generation,
             expires,
+            welcome,
         } = self;
         hasher.number(*kind as u64);
         address.as_str().feed(hasher);
         creator.as_ref().map_or("", Jid::as_str).feed(hasher);
         (*expires, *generation).feed(hasher);
+        welcome.feed(hasher);
     }
 }
 
@@ -263,6 +269,7 @@ mod tests {
             creator: creator.map(|it| jid(&format!("u{it}@a.test"))),
             generation: 1,
             expires: 1,
+            welcome: Added::default(),
         };
         table.insert(TokenHash(hash as u128), invitation)
     }

@@ -16,7 +16,7 @@ use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
     change_room, find_room, may_replace,
 };
-use super::{extras, legacy, shares};
+use super::{extras, granted, legacy, shares};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Outcome};
@@ -125,7 +125,13 @@ pub(super) fn handle_admin_set(
                 change_role(cx, request.room, &nick, role, why);
             }
             Change::Affiliation(address, affiliation) => {
+                // An app that sends the whole list back must not make its members permanent.
+                let stays_group_member = affiliation == Affiliation::Member
+                    && find_room(cx, request.room).is_some_and(|it| it.is_group_member(&address));
                 change_affiliation(cx, request.room, &address, affiliation, why);
+                if stays_group_member {
+                    granted::mark(cx, request.room, &address);
+                }
             }
         }
     }
@@ -223,6 +229,10 @@ fn permitted(
         return Err(StanzaCondition::Conflict);
     }
     own.may_change(old, new)?;
+    // The group would restore the membership at once. A ban keeps such a member out.
+    if new == Affiliation::None && room.is_group_member(address) {
+        return Err(StanzaCondition::NotAllowed);
+    }
 
     let owners = find_room(cx, cx.state(THIS).root(request.room))
         .unwrap_or(room)

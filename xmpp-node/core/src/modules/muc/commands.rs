@@ -10,7 +10,7 @@ use super::rights::Review;
 use super::suspension::release;
 use super::{
     AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService,
-    RoomSettings, ServicePolicy, THIS, Traits, find_room, set_extras, shares,
+    RoomSettings, ServicePolicy, THIS, Traits, find_room, granted, set_extras, shares,
 };
 use crate::jid::Jid;
 use crate::module::Event;
@@ -55,6 +55,17 @@ pub enum Command {
     },
     /// [`Self::PutService`], which also sets whether new rooms are archived, from the same level on.
     PutServiceWithArchive(Box<RoomService>, ServicePolicy, bool),
+    /// [`Self::PutWithExtras`] with one more setting, from [`Level::GROUP_ROOMS`] on.
+    PutWithBookmark {
+        /// The name of the room.
+        room: String,
+        /// What the room gets.
+        change: RoomChange,
+        /// What it gets in addition.
+        extras: RoomExtras,
+        /// See [`Room::bookmark`].
+        bookmark: bool,
+    },
 }
 
 /// Says where the default service is from now on. Its rooms end if that changes.
@@ -172,6 +183,7 @@ pub(super) fn store_service(cx: &mut Effects<'_>, new: RoomService) {
         };
         for room in rooms_of(cx, &new, None).iter().filter_map(Jid::entity) {
             cx.emit(Event::Withdrawn(room));
+            cx.emit(Event::ServiceListsChanging(room));
             reviews.push(Review::begin(cx, room, |it| {
                 rights(&old, it) != rights(&new, it)
             }));
@@ -249,7 +261,9 @@ pub(super) fn put_room(
             && !cx.state(THIS).owns_all(name, address)
         {
             change_affiliation(cx, name, address, *new, ("", ""));
-        } else if find_room(cx, name).is_some_and(|it| it.extras.unreviewed.contains_key(address)) {
+        } else if find_room(cx, name).is_some_and(|it| {
+            it.extras.unreviewed.contains_key(address) || it.is_group_member(address)
+        }) {
             // Naming a member again confirms the membership.
             shares::set_affiliation(cx, name, address, Affiliation::Member);
         }
@@ -261,16 +275,20 @@ pub(super) fn put_room(
     Ok(())
 }
 
-pub(super) fn put_room_with_extras(
+/// [`put_room`] for an administrator. Unlike an import, it tells new members of the room.
+pub(super) fn administer(
     cx: &mut Effects<'_>,
     named: &str,
     change: &RoomChange,
     extras: &RoomExtras,
+    bookmark: Option<bool>,
 ) -> Result<(), ConfigureError> {
+    let newcomers = granted::newcomers(cx.room(named), change);
     put_room(cx, named, change)?;
 
     if let Some(room) = cx.room_jid(named).as_ref().and_then(Jid::entity) {
         set_extras(cx, room, extras);
+        granted::welcome(cx, room, newcomers, bookmark);
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! What a room stores besides the types that released commands carry: its archive switch, the
-//! reasons of its bans, and the members that await a review.
+//! reasons of its bans, the members that await a review, and what `granted` needs.
 //!
 //! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without one.
 
@@ -30,6 +30,10 @@ pub(crate) struct Extras {
     ban_reasons: Added<{ Level::BAN_REASONS.0 }, Counted<String>>,
     /// The members who may have made themselves members: see `self_registered`.
     pub(super) unreviewed: Added<{ Level::REGISTRATION_FOR_MEMBERS.0 }, Counted<()>>,
+    /// The members who are members only because of a group.
+    pub(super) by_group: Added<{ Level::GROUP_ROOMS.0 }, Counted<()>>,
+    /// See [`Room::bookmark`].
+    pub(super) bookmark: Added<{ Level::GROUP_ROOMS.0 }, Option<bool>>,
 }
 
 impl Extras {
@@ -43,12 +47,17 @@ impl Extras {
         (u64::from(*self.unarchived) << 2)
             ^ self.ban_reasons.checksum()
             ^ self.unreviewed.checksum()
+            ^ self.by_group.checksum().rotate_left(1)
+            ^ (*self.bookmark).map_or(0, |it| 8_u64 << u8::from(it))
     }
 
     /// Drops what was noted about the former affiliation of an address.
     pub(super) fn follow(&mut self, address: &str, new: Affiliation) {
         // Removing is right at any level, because the lists are empty below their own.
         if let Some(members) = self.unreviewed.get_mut(Level::NEWEST) {
+            members.remove(address);
+        }
+        if let Some(members) = self.by_group.get_mut(Level::NEWEST) {
             members.remove(address);
         }
         if new != Affiliation::Outcast

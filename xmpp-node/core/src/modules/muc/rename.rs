@@ -2,7 +2,8 @@
 
 use super::admin::announce_affiliation;
 use super::{
-    Affiliation, RoomService, THIS, change_room, extras, find_room, self_registered, shares,
+    Affiliation, RoomService, THIS, change_room, extras, find_room, granted, self_registered,
+    shares,
 };
 use crate::jid::{BareJid, Jid};
 use crate::module::RenameObstacle;
@@ -52,8 +53,9 @@ fn move_affiliation(cx: &mut Effects<'_>, room: BareJid<'_>, old: &str, new: &st
     };
     let nick = found.nick_reserved_for(old).map(str::to_owned);
     let reason = found.ban_reasons().get(old).cloned();
-    let is_unreviewed = found.extras.unreviewed.contains_key(old)
-        && found.affiliations.get(new) < Some(&Affiliation::Member);
+    let keeps_marks = found.affiliations.get(new) < Some(&Affiliation::Member);
+    let is_unreviewed = keeps_marks && found.extras.unreviewed.contains_key(old);
+    let is_group_member = keeps_marks && found.is_group_member(old);
 
     let changes = [(old, Affiliation::None), (new, affiliation)];
     for (jid, affiliation) in changes {
@@ -64,6 +66,9 @@ fn move_affiliation(cx: &mut Effects<'_>, room: BareJid<'_>, old: &str, new: &st
     }
     if let Some(reason) = reason {
         extras::set_ban_reason(cx, room, new, &reason);
+    }
+    if is_group_member {
+        granted::mark(cx, room, new);
     }
     if is_unreviewed {
         self_registered::mark(cx, room, new);

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::Fact;
+use crate::module::{Event, Fact};
 use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Tally};
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
@@ -152,6 +152,7 @@ pub(super) fn set_affiliation(
     change_kept(cx, root.entity().unwrap_or(room), |it| {
         it.affiliate(room, address, new)
     });
+    cx.emit(Event::Affiliated(root.entity().unwrap_or(room), address));
 }
 
 /// Adds, changes or removes the occupant with a nick, if the room exists.

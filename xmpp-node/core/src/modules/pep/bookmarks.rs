@@ -30,7 +30,7 @@ const TAGS: usize = 32_768;
 
 /// What both forms say of a room.
 #[derive(PartialEq, Eq)]
-struct Bookmark {
+pub(super) struct Bookmark {
     name: Option<String>,
     autojoin: bool,
     nick: Option<String>,
@@ -41,7 +41,7 @@ struct Bookmark {
 
 impl Bookmark {
     /// The older form has extensions among its children, and the newer one in a child of their own.
-    fn read(conference: &Child<'_>) -> Self {
+    pub(super) fn read(conference: &Child<'_>) -> Self {
         let [mut holder, mut nick, mut password] = [None, None, None];
         for child in conference.children() {
             match child.name {
@@ -69,6 +69,14 @@ impl Bookmark {
         Some(Self::read(&parsed(item.inline()?)?))
     }
 
+    /// The older form.
+    pub(super) fn legacy(&self, room: &str) -> Xml {
+        self.write(
+            element("conference").attr("jid", room),
+            self.extensions.clone(),
+        )
+    }
+
     fn write(&self, start: Element<'_>, extensions: Xml) -> Xml {
         let nick = self.nick.iter().map(|it| element("nick").text(it));
         let password = self.password.iter().map(|it| element("password").text(it));
@@ -78,7 +86,7 @@ impl Bookmark {
         start.children(nick.chain(password).chain([extensions]))
     }
 
-    fn payload(&self) -> Xml {
+    pub(super) fn payload(&self) -> Xml {
         let extensions = (!self.extensions.is_empty())
             .then(|| element("extensions").child(self.extensions.clone()));
         self.write(
@@ -208,7 +216,7 @@ fn items<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Item] {
 }
 
 /// The element in private storage, if its children can stand elsewhere.
-fn stored<'a>(router: &'a Router, user: BareJid<'_>) -> Option<Child<'a>> {
+pub(super) fn stored<'a>(router: &'a Router, user: BareJid<'_>) -> Option<Child<'a>> {
     parsed(private_xml::get(router, user, KEY)?).filter(|it| !it.declares_prefix())
 }
 
@@ -271,13 +279,7 @@ pub(super) fn as_storage(router: &Router, user: BareJid<'_>) -> Option<Xml> {
         .node(NODE)?
         .items
         .iter()
-        .filter_map(|item| {
-            let bookmark = Bookmark::of(item)?;
-            Some(bookmark.write(
-                element("conference").attr("jid", &item.id),
-                bookmark.extensions.clone(),
-            ))
-        });
+        .filter_map(|item| Some(Bookmark::of(item)?.legacy(&item.id)));
     let rest = stored(router, user).map(|it| Xml::checked(it.inner()));
     Some(element("storage").ns(LEGACY).children(rooms.chain(rest)))
 }

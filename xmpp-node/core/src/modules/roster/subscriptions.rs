@@ -8,7 +8,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Event, Fact};
 use crate::modules::{blocking, shared_roster};
-use crate::router::{Effects, Priority, Router};
+use crate::router::{Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
 /// Handles a subscription stanza that a client sends. An error may have a text.
@@ -122,6 +122,9 @@ pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &C
 }
 
 /// The subscription requests that a user has neither answered nor blocked, except those from blocked domains.
+///
+/// That of a colleague is kept but not shown, since it matters again if the two cease to share a
+/// group.
 pub(in crate::modules) fn pending_requests(
     router: &Router,
     user: BareJid<'_>,
@@ -133,6 +136,8 @@ pub(in crate::modules) fn pending_requests(
         it.pending_in
             && !blocking::has_blocked(router, user.as_str(), jid)
             && !remote::is_blocked(router, jid)
+            && (router.level() < Level::COLLEAGUE_REQUESTS
+                || !shared_roster::are_colleagues(router, user, jid))
     });
     let requests = pending.map(|(jid, _)| match roster.get(jid).and_then(|it| it.request) {
         Some((tag_len, bytes)) => RoutedStanza::restored(Kind::Presence, tag_len, bytes),

@@ -307,6 +307,10 @@ impl Level {
     pub const CREATION_PASSWORD: Self = V0_5;
     /// The archive of a room can be turned off.
     pub const ROOM_ARCHIVE_SWITCH: Self = V0_5;
+    /// Groups have rooms or contain all users, and members of rooms get bookmarks.
+    pub const GROUP_ROOMS: Self = V0_5;
+    /// A pending contact request is not repeated while its sender shares a group with the user.
+    pub const COLLEAGUE_REQUESTS: Self = V0_5;
     /// Rooms store the reasons of bans.
     pub const BAN_REASONS: Self = V0_5;
     /// The form of a room or PEP node is refused if it asks for a protection that it would not get.

@@ -60,6 +60,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "accounts archive blocking erasure jitsi muc push store",
     ),
     ("applications", "accounts events muc"),
+    ("groups", "accounts blocking muc pep shared_roster"),
     ("upload", "disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
@@ -69,7 +70,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("password", "abuse accounts"),
     (
         "invitations",
-        "abuse accounts blocking disco erasure incarnation muc roster upload",
+        "abuse accounts blocking disco erasure groups incarnation muc roster shared_roster upload",
     ),
     ("devices", "accounts carbons invitations push"),
     (

@@ -68,6 +68,7 @@ fn used() -> Place {
     let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
     place.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
     pep::use_pep(&mut place);
+    groups::use_groups(&mut place);
     remote_contacts::use_remote_contacts(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
     let site = crate::modules::jitsi::Site {

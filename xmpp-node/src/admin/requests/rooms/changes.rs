@@ -21,12 +21,13 @@ impl Node {
         new: bool,
         settings: &RoomSettings,
         affiliations: &Affiliations,
+        bookmark: Option<bool>,
     ) -> Result<(), AdminError> {
         let room = self.room_name(name)?;
         let mut attempts = 1..=ATTEMPTS;
         loop {
             let change = self.room_change(&room, new, settings, affiliations)?;
-            let (command, level) = self.room_command(room.clone(), change, settings);
+            let (command, level) = self.room_command(room.clone(), change, settings, bookmark);
             let refused = match self.configure_at_level(&command.into(), level).await {
                 Ok(()) => return Ok(()),
                 Err(ConsensusError::Refused(refused)) => refused,
@@ -60,9 +61,10 @@ impl Node {
         room: String,
         change: RoomChange,
         settings: &RoomSettings,
+        bookmark: Option<bool>,
     ) -> (muc::Command, Level) {
         let archived = self.archive_switch(settings);
-        if archived.is_none() {
+        if archived.is_none() && bookmark.is_none() {
             return (
                 muc::Command::Put { room, change },
                 Level::ROOM_ADMINISTRATION,
@@ -73,6 +75,15 @@ impl Node {
             archived,
             ..RoomExtras::default()
         };
+        if let Some(bookmark) = bookmark {
+            let command = muc::Command::PutWithBookmark {
+                room,
+                change,
+                extras,
+                bookmark,
+            };
+            return (command, Level::GROUP_ROOMS);
+        }
         (
             muc::Command::PutWithExtras {
                 room,
@@ -163,6 +174,13 @@ impl Node {
                          XmppCluster <cluster>",
                     )),
                 );
+            }
+            if *wanted == AffiliationName::None
+                && room.is_some_and(|it| it.is_group_member(&address))
+            {
+                return Err(invalid("is a member because of a group").with_fix(format!(
+                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user"
+                )));
             }
             if changes.iter().any(|(other, _)| *other == address) {
                 return Err(

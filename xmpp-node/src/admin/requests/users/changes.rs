@@ -92,7 +92,7 @@ fn jid(field: &str, text: &str) -> Result<Jid, AdminError> {
         .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("{field}: {error}")))
 }
 
-fn membership(name: &str, groups: Vec<String>) -> Result<Membership, AdminError> {
+pub(super) fn membership(name: &str, groups: Vec<String>) -> Result<Membership, AdminError> {
     let invalid =
         |field: &str, rule: &str| AdminError::new(ErrorCode::Invalid, format!("{field}: {rule}"));
     Membership::new(name, []).map_err(|_| {

@@ -6,12 +6,14 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, OF_ADMINISTRATORS, TokenHash,
 };
+use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
 };
 use xmpp_node_api::time::Timestamp;
 
+use super::changes::membership;
 use super::{exists, internal};
 use crate::admin::requests::rooms::normalised;
 use crate::auth::domains::address;
@@ -22,20 +24,51 @@ use crate::security::sealing;
 /// The default lifetime of a reset in seconds. It is shorter than that of an invitation, since the link opens an existing account.
 const RESET_SECONDS: u32 = 86_400;
 
+/// What a new user gets.
+#[derive(Default, PartialEq)]
+pub(in crate::admin::requests) struct Welcome {
+    membership: Membership,
+    rooms: Vec<Jid>,
+}
+
 impl Node {
+    pub(in crate::admin::requests) fn invitee_welcome(
+        &self,
+        display_name: Option<String>,
+        groups: Vec<String>,
+        rooms: &[String],
+    ) -> Result<Welcome, AdminError> {
+        Ok(Welcome {
+            membership: membership(&display_name.unwrap_or_default(), groups)?,
+            rooms: self.suitable_rooms("rooms", rooms)?,
+        })
+    }
+
     pub(in crate::admin::requests) async fn invite_user(
         &self,
         name: Option<&str>,
         domain: Option<&str>,
         seconds: Option<u32>,
+        welcome: Welcome,
     ) -> Result<InvitationLink, AdminError> {
         let first = &self.settings.domain;
         let (field, address) = match name {
             Some(name) => ("name", self.user_address(name)?),
             None => ("domain", self.local_domain(domain.unwrap_or(first))?),
         };
-        self.create_invitation(field, address, false, seconds.unwrap_or(DEFAULT_SECONDS))
-            .await
+        for group in &welcome.membership.groups {
+            self.require_places("groups", address.domain(), group, 1)?;
+        }
+        self.require_admitted("rooms", &welcome.rooms, address.domain())?;
+
+        self.create_invitation(
+            field,
+            address,
+            false,
+            seconds.unwrap_or(DEFAULT_SECONDS),
+            welcome,
+        )
+        .await
     }
 
     pub(in crate::admin::requests) async fn reset_password(
@@ -52,8 +85,14 @@ impl Node {
             )));
         }
         let user = normalised("name", &user.jid)?;
-        self.create_invitation("name", user, true, seconds.unwrap_or(RESET_SECONDS))
-            .await
+        self.create_invitation(
+            "name",
+            user,
+            true,
+            seconds.unwrap_or(RESET_SECONDS),
+            Welcome::default(),
+        )
+        .await
     }
 
     async fn create_invitation(
@@ -62,6 +101,7 @@ impl Node {
         address: Jid,
         is_reset: bool,
         seconds: u32,
+        welcome: Welcome,
     ) -> Result<InvitationLink, AdminError> {
         let domain = address.domain();
         self.require_in_service(field, domain)?;
@@ -76,16 +116,28 @@ impl Node {
         let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
         let token = format!("{token:032x}");
         let hash = TokenHash::of(&token);
-        let command = Command::Create {
-            hash,
-            address: address.clone(),
-            is_reset,
-            seconds,
+        let (level, command) = match welcome == Welcome::default() {
+            true => (
+                Level::INVITATIONS,
+                Command::Create {
+                    hash,
+                    address: address.clone(),
+                    is_reset,
+                    seconds,
+                },
+            ),
+            false => (
+                Level::GROUP_ROOMS,
+                Command::CreateWithWelcome {
+                    hash,
+                    address: address.clone(),
+                    seconds,
+                    membership: welcome.membership,
+                    rooms: welcome.rooms,
+                },
+            ),
         };
-        match self
-            .configure_at_level(&command.into(), Level::INVITATIONS)
-            .await
-        {
+        match self.configure_at_level(&command.into(), level).await {
             Ok(()) => {}
             Err(ConsensusError::Refused(ConfigureError::Exists)) => {
                 let fix = format!(
@@ -103,7 +155,7 @@ impl Node {
                     "revoke unused invitations; `xmpp user invitation list` shows them",
                 ));
             }
-            Err(error) => return Err(self.level_failure(error, Level::INVITATIONS)),
+            Err(error) => return Err(self.level_failure(error, level)),
         }
         let router = self.streams.applied.router();
         let invitation = invitations::find(&router, hash, 0).ok_or_else(|| {
@@ -198,7 +250,7 @@ impl Node {
         )
     }
 
-    fn local_domain(&self, domain: &str) -> Result<Jid, AdminError> {
+    pub(in crate::admin::requests) fn local_domain(&self, domain: &str) -> Result<Jid, AdminError> {
         let domain = normalised("domain", domain)?;
         let is_known = domain.as_str() == self.settings.domain
             || self.streams.applied.router().is_local(domain.as_str());
@@ -221,5 +273,8 @@ fn described(hash: TokenHash, invitation: &Invitation) -> UserInvitation {
         address: invitation.address.to_string(),
         creator: invitation.creator.as_ref().map(Jid::to_string),
         expires: Timestamp::from_unix_ms(invitation.expires),
+        display_name: invitation.welcome.membership.name.clone(),
+        groups: invitation.welcome.membership.groups.clone(),
+        rooms: invitation.welcome.rooms().map(Jid::to_string).collect(),
     }
 }

@@ -95,6 +95,10 @@ impl Claims<'_> {
             aliases,
             modified: None,
             membership,
+            display_name: self
+                .text(&self.settings.display_claim)
+                .unwrap_or_default()
+                .to_owned(),
         })
     }
 

@@ -42,11 +42,17 @@ async fn create(admin: Admin, mut form: Form) -> Page {
             members_only: form.is_checked("settings.members_only").then_some(true),
             ..RoomSettings::default()
         };
+        let is_private = form.is_checked("private");
         let owner = given("affiliations").map(|it| (it, AffiliationName::Owner));
         Ok(Request::CreateRoom {
             name: name.clone(),
-            settings,
+            settings: if is_private {
+                settings.private()
+            } else {
+                settings
+            },
             affiliations: owner.into_iter().collect(),
+            bookmark: is_private.then_some(true),
         })
     };
     if admin.submit(&mut form, request).await {
@@ -57,6 +63,8 @@ async fn create(admin: Admin, mut form: Form) -> Page {
              domain, such as board, the room is created in the default room service."))
         (form.field(Kind::Text, "settings.title", "Title", "", ""))
         (form.field(Kind::Name, "affiliations", "Owner", "", "The address of a user. Without an owner, only administrators can change the room."))
+        (form.field(Kind::Checkbox, "private", "Private", "", "Only members can find and enter the room, \
+             and it appears in their apps. Apps can encrypt its messages."))
         (form.checkbox("settings.members_only", "Members-only", false))
     };
     admin.dialog(
@@ -92,6 +100,7 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
             name: details.room.jid.clone(),
             settings,
             affiliations: Affiliations::new(),
+            bookmark: settings::bookmark(form),
         })
     };
     if admin.submit(&mut form, request).await {
@@ -126,6 +135,7 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
             name: room.jid.clone(),
             settings: RoomSettings::default(),
             affiliations,
+            bookmark: None,
         })
     };
     if admin.submit(&mut form, request).await {

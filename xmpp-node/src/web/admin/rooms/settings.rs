@@ -42,6 +42,8 @@ const SWITCHES: [Switch; 9] = [
     ("settings.archived", "Store messages", |it| &mut it.archived),
 ];
 
+const BOOKMARK: &str = "Bookmark for all members";
+
 /// The roles that occupants have, from the highest down.
 const ROLES: [(RoleName, &str); 3] = [
     (RoleName::Moderator, "moderators"),
@@ -100,6 +102,7 @@ pub(super) fn shown(details: &RoomDetails) -> Markup {
             some(Some(&seen.join(", "))),
         ),
         ("Password-protected", yes(details.room.password)),
+        (BOOKMARK, yes(details.bookmark == Some(true))),
     ];
     let switches =
         SWITCHES.map(|(_, label, setting)| (label, yes(*setting(&mut settings) == Some(true))));
@@ -115,6 +118,11 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
         "Leave empty for a room without a password."
     };
     let before = before(form).unwrap_or_else(|| settings.clone());
+    let had_bookmark = if form.is_sent() {
+        form.is_checked("had_bookmark")
+    } else {
+        details.bookmark == Some(true)
+    };
     html! {
         input type="hidden" name="before" value=(serde_json::to_string(&before).unwrap_or_default());
         (form.field(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
@@ -126,12 +134,19 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
         fieldset {
             legend { "Options" }
             @for (name, label, setting) in SWITCHES { (form.checkbox(name, label, *setting(&mut settings) == Some(true))) }
+            (form.checkbox("bookmark", BOOKMARK, had_bookmark))
+            @if had_bookmark { input type="hidden" name="had_bookmark" value="on"; }
         }
         fieldset {
             legend { "Roles for which presence is broadcast" }
             @for (role, name) in ROLES { (form.checkbox(name, name, is_seen(&settings, role))) }
         }
     }
+}
+
+/// Whether members get a bookmark, if the visitor has changed that.
+pub(super) fn bookmark(form: &Form) -> Option<bool> {
+    Some(form.is_checked("bookmark")).filter(|it| *it != form.is_checked("had_bookmark"))
 }
 
 /// The settings with which the form was first shown.

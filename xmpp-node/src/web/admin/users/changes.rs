@@ -88,15 +88,10 @@ async fn password(admin: Admin, mut form: Form) -> Page {
 async fn groups(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &form).await?;
     let request = |form: &Form| {
-        let groups = form
-            .get("groups")
-            .lines()
-            .map(str::trim)
-            .filter(|it| !it.is_empty());
         Ok(Request::SetUser {
             name: user.jid.clone(),
             display_name: Some(form.trimmed("display_name")),
-            groups: Some(groups.map(str::to_owned).collect()),
+            groups: Some(form.lines("groups")),
         })
     };
     if admin.submit(&mut form, request).await {
@@ -105,7 +100,7 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory, which may overwrite these values." } }
         (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
-        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts."))
+        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts, and share its rooms."))
     };
     dialog(
         &admin,

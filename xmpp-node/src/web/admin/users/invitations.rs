@@ -43,7 +43,7 @@ async fn list(admin: Admin, form: Form) -> Page {
         [
             html! { code { (it.id) } },
             html! { (it.kind.as_str()) },
-            text(&it.address),
+            html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } },
             text(it.creator.as_deref().unwrap_or("an administrator")),
             when(it.expires),
             html! { @if admin.may_change() { a href=(revoke) { "Revoke" span.unseen { " " (it.id) } } } },
@@ -84,10 +84,23 @@ async fn list(admin: Admin, form: Form) -> Page {
 async fn invite(admin: Admin, mut form: Form) -> Page {
     if form.is_sent() {
         let created = async {
+            // The page of a group fills in its domain.
+            let (name, domain) = match (given(&form, "name"), given(&form, "domain")) {
+                (Some(name), Some(domain)) if !name.contains('@') => {
+                    (Some(format!("{name}@{domain}")), None)
+                }
+                (Some(name), Some(domain)) if name.ends_with(&format!("@{domain}")) => {
+                    (Some(name), None)
+                }
+                other => other,
+            };
             let request = call::InviteUser {
-                name: given(&form, "name"),
-                domain: given(&form, "domain"),
+                name,
+                domain,
                 valid_seconds: lifetime(&form)?,
+                display_name: given(&form, "display_name"),
+                groups: form.lines("groups"),
+                rooms: form.lines("rooms"),
             };
             admin.request(request).await
         };
@@ -99,7 +112,10 @@ async fn invite(admin: Admin, mut form: Form) -> Page {
     let fields = html! {
         p { "You get a link with which one person creates an account and chooses a password." }
         (form.field(Kind::Name, "name", "Name or address", "", "Leave empty to let the person choose a name."))
-        (form.field(Kind::Name, "domain", "Domain", "", "Only without a name. The default is the first domain."))
+        (form.field(Kind::Name, "domain", "Domain", form.get("domain"), "The default is the first domain."))
+        (form.field(Kind::Text, "display_name", "Display name", "", "The name by which others see the person."))
+        (form.field(Kind::Lines, "groups", "Groups", form.get("groups"), "One per line. The person gets their contacts and rooms."))
+        (form.field(Kind::Lines, "rooms", "Further rooms", "", "One name or address per line."))
         (lifetime_field(&form, "604800"))
     };
     let dialog = Dialog {

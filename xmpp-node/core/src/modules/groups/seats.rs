@@ -1,0 +1,217 @@
+//! A *seat* is what one user was given for one room.
+//!
+//! A user has a bookmark while in a group of the room, or while a member of a room that gives
+//! bookmarks. It is added once: the user may change or delete it. A bookmark that the user had before
+//! is never touched.
+//!
+//! Bounds: a user has [`WITHDRAWN`] former seats, each with a bookmark of [`WITHDRAWN_BYTES`].
+
+use serde::{Deserialize, Serialize};
+
+use super::{THIS, is_in_group_of, is_registered, note_seat};
+use crate::jid::{BareJid, Jid};
+use crate::modules::blocking;
+use crate::modules::muc::{self, Affiliation, Room};
+use crate::modules::pep::provisioning::{bookmark, new_bookmark, put_bookmark, remove_bookmark};
+use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, SessionId, checksum};
+
+const WITHDRAWN: usize = 32;
+const WITHDRAWN_BYTES: usize = 1024;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Seat {
+    /// When the room was created, which tells it from a later one of the same name.
+    room_created: u64,
+    /// Whether an administrator has added or invited just this user.
+    is_personal: bool,
+    /// Whether there was no space for the membership or the bookmark.
+    lacks_space: bool,
+    bookmark: Bookmark,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum Bookmark {
+    #[default]
+    NotGiven,
+    /// The user already had one.
+    Own,
+    /// It was given, and has this checksum unless the user has changed it.
+    Given(u64),
+    /// It was removed. One that the user had changed is kept, in case that was a mistake.
+    Withdrawn(Option<String>),
+}
+
+impl ChecksumInput for Seat {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        hasher.bytes(&postcard::to_stdvec(self).unwrap_or_default());
+    }
+}
+
+/// Whether a user lacks the membership or the bookmark of a room, because a limit was reached.
+#[must_use]
+pub fn unserved(router: &Router, room: &str, user: &str) -> bool {
+    router
+        .state(THIS)
+        .seats
+        .get(user, room)
+        .is_some_and(|it| it.lacks_space)
+}
+
+/// Tries again what has lacked space or was blocked, when a user logs in.
+pub(super) fn retry(cx: &mut Effects<'_>, session: SessionId) {
+    let seats = &cx.state(THIS).seats;
+    let Some(client) = cx.jid_of(session).filter(|it| seats.has(it.bare_str())) else {
+        return;
+    };
+
+    let lacking = seats
+        .of(client.bare_str())
+        .filter(|(_, it)| it.lacks_space || it.bookmark == Bookmark::NotGiven);
+    let rooms: Vec<Jid> = lacking
+        .filter_map(|(room, _)| Some(BareJid::of(room)?.to_jid()))
+        .collect();
+    for room in rooms.iter().filter_map(Jid::entity) {
+        note_seat(cx, room, client.bare_str());
+    }
+}
+
+/// Whether anybody may read in a room, but only members may write. Groups and invitations give no
+/// membership there.
+pub(super) fn is_for_announcements(room: &Room) -> bool {
+    room.settings.moderated && !room.settings.members_only
+}
+
+/// Gives a user a bookmark for as long as the user is a member.
+pub(super) fn add_personal(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>) {
+    update(cx, room, user, true);
+}
+
+/// Brings the membership and the bookmark of a user in line with the settings.
+pub(super) fn settle(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>) {
+    update(cx, room, user, false);
+}
+
+fn update(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>, is_personal: bool) {
+    if !is_registered(cx, user) {
+        return;
+    }
+
+    let is_in_group = is_in_group_of(cx, room, user) && !muc::is_shut_to(cx, room, user);
+    let is_granted =
+        is_in_group && muc::find_room(cx, room).is_some_and(|it| !is_for_announcements(it));
+    muc::set_group_member(cx, room, user, is_granted);
+
+    let created = muc::find_room(cx, room).map(|it| it.created);
+    let mut old = cx
+        .state(THIS)
+        .seats
+        .get(user.as_str(), room.as_str())
+        .cloned();
+    if let Some(of_ended_room) = old.take_if(|it| Some(it.room_created) != created) {
+        withdraw(cx, room, user, of_ended_room.bookmark);
+    }
+
+    let new = created.and_then(|room_created| {
+        let old = old.unwrap_or_default();
+        let seat = Seat {
+            room_created,
+            is_personal: is_personal || old.is_personal,
+            lacks_space: is_granted
+                && muc::affiliation_of(cx, room, user.as_str()) < Affiliation::Member,
+            bookmark: old.bookmark,
+        };
+        follow(cx, room, user, seat, is_in_group)
+    });
+    cx.change_state(THIS, |it| {
+        it.set_seat(user.as_str(), room.as_str(), new);
+        it.backlog.seats.remove(user.as_str(), room.as_str());
+    });
+}
+
+/// Gives or withdraws the bookmark of an existing room. Returns what must be remembered.
+fn follow(
+    cx: &mut Effects<'_>,
+    name: BareJid<'_>,
+    user: BareJid<'_>,
+    mut seat: Seat,
+    is_in_group: bool,
+) -> Option<Seat> {
+    let room = muc::find_room(cx, name)?;
+    let is_due = match muc::affiliation_of(cx, name, user.as_str()) >= Affiliation::Member {
+        true => is_in_group || seat.is_personal || room.bookmark() == Some(true),
+        false => {
+            is_in_group && !room.settings.members_only
+                || seat.is_personal && is_for_announcements(room)
+        }
+    };
+    if is_due && !muc::is_shut_to(cx, name, user) {
+        if blocking::has_blocked(cx, user.as_str(), name.as_str()) {
+            return Some(seat);
+        }
+
+        let fresh = new_bookmark(&room.settings);
+        match give(cx, name, user, &seat.bookmark, &fresh) {
+            Some(given) => seat.bookmark = given,
+            None => seat.lacks_space = true,
+        }
+        return Some(seat);
+    }
+
+    let changed = withdraw(cx, name, user, seat.bookmark);
+    let others = cx.state(THIS).seats.of(user.as_str());
+    let others = others.filter(|(room, it)| {
+        *room != name.as_str() && matches!(it.bookmark, Bookmark::Withdrawn(_))
+    });
+    let is_kept = (seat.is_personal || changed.is_some()) && others.count() < WITHDRAWN;
+
+    seat.bookmark = if is_kept {
+        Bookmark::Withdrawn(changed)
+    } else {
+        Bookmark::NotGiven
+    };
+    (is_kept || seat.lacks_space).then_some(seat)
+}
+
+/// Returns `None` if there is no space.
+fn give(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    user: BareJid<'_>,
+    state: &Bookmark,
+    fresh: &str,
+) -> Option<Bookmark> {
+    let present = bookmark(cx, user, room.as_str());
+    let payload = match (state, present) {
+        // The room has a new title or password.
+        (Bookmark::Given(given), Some(present))
+            if *given == checksum(&present) && present != fresh =>
+        {
+            fresh
+        }
+        (Bookmark::Given(_) | Bookmark::Own, _) => return Some(state.clone()),
+        (_, Some(_)) => return Some(Bookmark::Own),
+        (Bookmark::Withdrawn(Some(changed)), None) => changed.as_str(),
+        (Bookmark::Withdrawn(None) | Bookmark::NotGiven, None) => fresh,
+    };
+
+    put_bookmark(cx, user, room.as_str(), payload)?;
+    Some(Bookmark::Given(checksum(fresh)))
+}
+
+/// Removes a bookmark that was given. Returns it if the user had changed it.
+fn withdraw(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    user: BareJid<'_>,
+    state: Bookmark,
+) -> Option<String> {
+    match state {
+        Bookmark::NotGiven | Bookmark::Own => None,
+        Bookmark::Withdrawn(changed) => changed,
+        Bookmark::Given(given) => {
+            let present = bookmark(cx, user, room.as_str())?;
+            remove_bookmark(cx, user, room.as_str());
+            (checksum(&present) != given && present.len() <= WITHDRAWN_BYTES).then_some(present)
+        }
+    }
+}

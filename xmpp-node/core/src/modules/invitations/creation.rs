@@ -1,0 +1,45 @@
+//! An administrator creates an invitation or a password reset.
+
+use super::{Invitation, Kind, THIS, TokenHash, generation};
+use crate::jid::Jid;
+use crate::modules::accounts;
+use crate::modules::groups::Welcome;
+use crate::router::{Added, ConfigureError, Effects, Level};
+
+pub(super) fn create(
+    cx: &mut Effects<'_>,
+    hash: TokenHash,
+    address: Jid,
+    is_reset: bool,
+    seconds: u32,
+    welcome: Welcome,
+) -> Result<(), ConfigureError> {
+    let generation = generation(cx, &address);
+    if !cx.is_local(address.domain()) || !address.is_bare() {
+        return Err(ConfigureError::Unknown);
+    } else if is_reset {
+        accounts::registered(cx, &address)?;
+    } else if generation.is_some() {
+        return Err(ConfigureError::Exists);
+    } else if cx.level() >= Level::CONFUSABLE_NAMES
+        && address
+            .entity()
+            .is_some_and(|it| cx.confusable_user(it).is_some())
+    {
+        return Err(ConfigureError::Confusable);
+    }
+
+    welcome.create_groups(cx, address.domain())?;
+    let mut invitation = Invitation {
+        kind: if is_reset { Kind::Reset } else { Kind::Account },
+        address,
+        creator: None,
+        generation: generation.unwrap_or_default(),
+        expires: cx.now() + 1000 * u64::from(seconds),
+        welcome: Added::default(),
+    };
+    if let Some(stored) = invitation.welcome.get_mut(cx.level()) {
+        *stored = welcome;
+    }
+    cx.change_state(THIS, |it| it.insert(hash, invitation))
+}

@@ -1,0 +1,179 @@
+//! The dialogs that create, change and remove a group.
+
+use axum::response::{IntoResponse as _, Redirect};
+use axum::routing::get;
+use maud::{Markup, html};
+use xmpp_node_api::admin::{Group, GroupChange, Request, call};
+
+use super::{SECTION, details, domain, link};
+use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::parts::{count, done, text};
+use crate::web::admin::{Admin, Dialog, Page, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/groups/add", get(create).post(create))
+        .route("/group/add", get(add).post(add))
+        .route("/group/take", get(take).post(take))
+        .route("/group/everyone", get(everyone).post(everyone))
+        .route("/group/remove", get(remove).post(remove))
+}
+
+async fn create(admin: Admin, mut form: Form) -> Page {
+    let name = form.trimmed("name");
+    let show = call::ShowGroup {
+        name: name.clone(),
+        domain: domain(&form),
+    };
+    let exists = form.is_sent() && admin.may_change() && admin.request(show).await.is_ok();
+    let request = |form: &Form| match exists {
+        true => Err(invalid("name", "a group with this name already exists")),
+        false => Ok(change(form, &name, Some(form.is_checked("everyone")))),
+    };
+    if admin.submit(&mut form, request).await {
+        return saved(&name, &form.trimmed("domain"));
+    }
+
+    let fields = html! {
+        (form.field(Kind::Text, "name", "Name", "", "Apps show it in the contact list."))
+        (form.field(Kind::Name, "domain", "Domain", "", "The default is the first domain."))
+        (everyone_field(&form, false))
+        (additions(&form))
+    };
+    let dialog = Dialog {
+        section: SECTION,
+        heading: "Create a group",
+        object: "",
+        fields,
+        button: "Create the group",
+        destroys: false,
+        back: SECTION,
+    };
+    admin.dialog(&form, dialog)
+}
+
+async fn add(admin: Admin, mut form: Form) -> Page {
+    let group = details(&admin, &form).await?.group;
+    if admin
+        .submit(&mut form, |it| Ok(change(it, &group.name, None)))
+        .await
+    {
+        return saved(&group.name, &group.domain);
+    }
+
+    let labels = ("Add members or rooms", "Add", false);
+    dialog(&admin, &form, &group, labels, additions(&form))
+}
+
+async fn take(admin: Admin, mut form: Form) -> Page {
+    let group = details(&admin, &form).await?.group;
+    if admin
+        .submit(&mut form, |it| Ok(change(it, &group.name, None)))
+        .await
+    {
+        return saved(&group.name, &group.domain);
+    }
+
+    let fields = html! {
+        (form.hidden("remove_members")) (form.hidden("remove_rooms"))
+        @for user in form.lines("remove_members") { p { (text(&user)) " loses the contacts and rooms of this group." } }
+        @for room in form.lines("remove_rooms") { p { "The members lose " (text(&room)) ". The room and its history remain." } }
+    };
+    dialog(
+        &admin,
+        &form,
+        &group,
+        ("Remove from this group?", "Remove", true),
+        fields,
+    )
+}
+
+async fn everyone(admin: Admin, mut form: Form) -> Page {
+    let group = details(&admin, &form).await?.group;
+    let request = |it: &Form| Ok(change(it, &group.name, Some(it.is_checked("everyone"))));
+    if admin.submit(&mut form, request).await {
+        return saved(&group.name, &group.domain);
+    }
+
+    let fields = everyone_field(&form, group.everyone);
+    dialog(
+        &admin,
+        &form,
+        &group,
+        ("Change who is included", "Save", false),
+        fields,
+    )
+}
+
+async fn remove(admin: Admin, mut form: Form) -> Page {
+    let group = details(&admin, &form).await?.group;
+    let request = Request::RemoveGroup {
+        name: group.name.clone(),
+        domain: Some(group.domain.clone()),
+    };
+    if admin.submit(&mut form, |_| Ok(request)).await {
+        return done(SECTION, "", "removed");
+    }
+
+    let fields = html! { p { (count(group.size, "member")) " will lose the contacts and rooms of this group. The rooms and their history remain." } };
+    dialog(
+        &admin,
+        &form,
+        &group,
+        ("Remove this group?", "Remove the group", true),
+        fields,
+    )
+}
+
+fn everyone_field(form: &Form, is_on: bool) -> Markup {
+    let hint = "Present and future users of the domain, up to 1000. Otherwise the group has only those whom you add.";
+    form.field(
+        Kind::Checkbox,
+        "everyone",
+        "Include all users",
+        if is_on { "on" } else { "" },
+        hint,
+    )
+}
+
+fn additions(form: &Form) -> Markup {
+    html! {
+        (form.field(Kind::Lines, "add_members", "Members", "", "One name or address per line."))
+        (form.field(Kind::Lines, "add_rooms", "Rooms", "", "One existing room per line. Members can enter these rooms and read their history."))
+    }
+}
+
+fn change(form: &Form, name: &str, everyone: Option<bool>) -> Request {
+    Request::SetGroup(Box::new(GroupChange {
+        name: name.to_owned(),
+        domain: domain(form),
+        everyone,
+        add_members: form.lines("add_members"),
+        remove_members: form.lines("remove_members"),
+        add_rooms: form.lines("add_rooms"),
+        remove_rooms: form.lines("remove_rooms"),
+    }))
+}
+
+fn saved(name: &str, domain: &str) -> Page {
+    Ok(Redirect::to(&(link(name, domain) + "&done=saved")).into_response())
+}
+
+fn dialog(
+    admin: &Admin,
+    form: &Form,
+    group: &Group,
+    (heading, button, destroys): (&str, &str, bool),
+    fields: Markup,
+) -> Page {
+    let dialog = Dialog {
+        section: SECTION,
+        heading,
+        object: &group.name,
+        fields: html! { (form.hidden("name")) (form.hidden("domain")) (fields) },
+        button,
+        destroys,
+        back: &link(&group.name, &group.domain),
+    };
+    admin.dialog(form, dialog)
+}
