@@ -1,11 +1,13 @@
-//! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH and file uploads.
+//! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH, file uploads and the pages for users.
 
 pub(crate) mod api;
 pub(crate) mod bosh;
 mod http;
 pub mod listener;
+mod page;
 pub mod proxies;
 pub(crate) mod upload;
+pub(crate) mod web_client;
 mod websocket;
 
 use std::sync::Arc;
@@ -34,4 +36,6 @@ pub struct Shared {
     pub(crate) files: Arc<upload::Files>,
     /// The API for applications.
     pub(crate) api: Arc<dyn api::Handler>,
+    /// The files of the web client.
+    pub(crate) assets: Arc<web_client::Assets>,
 }

@@ -153,6 +153,7 @@ impl Node {
         let shared = listener::Shared {
             files: Arc::clone(&files),
             api: Arc::new(admin::api::Api::new(Arc::clone(self))),
+            assets: Arc::default(),
             context: Arc::clone(&self.streams),
             admission: Arc::clone(&self.admission),
             shown: self.settings.tls.shown(),

@@ -61,6 +61,8 @@ pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::timing::TimingStatus;
+#[cfg(feature = "v0_5")]
+pub use self::web_apps::WebClientStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
 /// The status of a node.

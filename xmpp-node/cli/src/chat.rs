@@ -27,7 +27,7 @@ use super::{Answer, Failure, Output, kept, managed, room};
 pub(super) enum ChatCommand {
     /// Enable chat for the whole cluster.
     ///
-    /// The first run enables all services. After `xmpp chat disable`, this command restores the services that were
+    /// The first run enables all services except the web client. After `xmpp chat disable`, this command restores the services that were
     /// enabled before. Omitted options keep their current values.
     Enable(Box<Options>),
     /// Show the enabled services and any missing configuration.
@@ -72,6 +72,7 @@ impl ChatCommand {
                 ),
             ));
         }
+        let web_client = options.as_ref().map_or(Ok(None), |it| it.web_client())?;
         let (wanted, kept, text) = match options {
             Some(options) => {
                 let (upload, yes) = (upload_state(&client, &before).await?.settings, options.yes);
@@ -111,6 +112,9 @@ impl ChatCommand {
         };
         client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);
+        if let Some(request) = web_client {
+            client.call(&request).await?;
+        }
         show(&client, text, output).await
     }
 }

@@ -49,6 +49,7 @@ modules! {
     origins::Origins(Command),
     incarnation::Incarnations(Command),
     web_accounts::WebAccounts(Command),
+    web_client::WebClient(Command),
     applications::Applications(Command),
     acme::Acme(Command),
     shared_certificate::SharedCertificate(Command),

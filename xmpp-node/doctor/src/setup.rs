@@ -1,6 +1,6 @@
 //! What is left to set up in a cluster. These are no faults: a trial needs none of them.
 
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::status::{NodeStatus, PrivateCertificate};
 
 use crate::fix::Fix;
 
@@ -47,6 +47,34 @@ pub fn public_certificate() -> Fix {
          <domain> --certificate-file <file> --key-file <file>`",
         "get a public certificate with spec.tls.issuerRef of XmppCluster <cluster>, or name its \
          Secret in spec.tls.secretRef",
+    )
+}
+
+/// What a private CA means for somebody who gets an invitation.
+#[must_use]
+pub fn invitation_warning(private: &PrivateCertificate, has_page: bool) -> String {
+    let consequence = match (private.ca_fingerprint.is_some(), has_page) {
+        (true, true) => "The link offers the CA, so send its fingerprint too",
+        (false, true) => {
+            "The link does not offer the CA, which is not limited to the cluster's domains"
+        }
+        (_, false) => "Install it there first",
+    };
+    format!(
+        "the certificate of {} is from a private CA, so apps warn or refuse to connect until the \
+         person's device trusts that CA. {consequence}",
+        private.domain
+    )
+}
+
+/// How a member gets the files of the web client.
+#[must_use]
+pub fn install_web_client() -> Fix {
+    Fix::either(
+        "on every member, install the package xmpp-web-client, or run `scripts/web-client \
+         /usr/share/xmpp-node/web-client` in a clone of the source",
+        "set spec.image of XmppCluster <cluster> to an image that was built with \
+         XMPP_WEB_CLIENT=yes",
     )
 }
 

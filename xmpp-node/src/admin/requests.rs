@@ -204,6 +204,7 @@ impl Node {
             TryFederation { remote, local } => self.try_federation(&remote, local).await?,
             ListSpamReports {} => self.list_spam_reports(),
             DismissSpamReports { ids } => self.dismiss_spam_reports(ids).await?,
+            SetWebClient { enabled, organization } => self.set_web_client(enabled, organization).await?,
             SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
             ShowUpload {} => self.upload_state(),
             ShowChat {} => self.chat(),

@@ -18,13 +18,14 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
     Attachment, BridgeState, BridgeStatus, ConnectionStatus, DiskStatus, Leader, Ledger,
     LimitUsage, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, QueueStatus, RefusalStatus,
-    ServiceStatus, StrangerStatus, WebAppStatus,
+    ServiceStatus, StrangerStatus, WebAppStatus, WebClientStatus,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
 pub(crate) use self::capacity::Capacities;
 use crate::node::Node;
+use crate::ports::web_client;
 use crate::replication::consensus::types::Member;
 
 /// The times of the last changes, by the node's own clock, so they are only for display.
@@ -154,6 +155,7 @@ impl Node {
             .map(|(id, member)| self.peer(*id, member, leader, promoted.contains(id)))
             .collect();
         peers.sort_by(|a, b| a.name.cmp(&b.name));
+        let web_client = web_client::status(&self.streams);
         let (digest, configuration_digest, bridges, strangers, ledger, cluster, web_apps) = {
             let router = self.streams.applied.router();
             let name = |id: u64| {
@@ -247,7 +249,7 @@ impl Node {
                     .collect(),
                 ledger,
                 cluster,
-                self.web_apps(&router),
+                self.web_apps(&router, web_client),
             )
         };
         let budgets = budgets(&self.streams.applied.router());
@@ -316,7 +318,7 @@ impl Node {
     }
 
     /// What this node offers to web apps, and who is there.
-    fn web_apps(&self, router: &Router) -> WebAppStatus {
+    fn web_apps(&self, router: &Router, client: WebClientStatus) -> WebAppStatus {
         let clients = &self.settings.clients;
         let temporary_users = router.temporary_users() as u64;
         let mut limits = router.room_usage();
@@ -334,6 +336,7 @@ impl Node {
         });
         WebAppStatus {
             limits: limits.collect(),
+            client: Some(client),
             websocket: clients.websocket_listen,
             anonymous: clients.anonymous,
             tokens: clients.token.is_some(),

@@ -8,9 +8,10 @@
 //! | `/upload/...` | files, see [`crate::ports::upload`] |
 //! | `/api/...` | the requests of applications, see [`crate::ports::api`] |
 //! | `/invite/...` | the landing page of an invitation |
+//! | `/chat/...` | the web client, see [`crate::ports::web_client`] |
 //! | `/.well-known/host-meta`, `/.well-known/host-meta.json` | the addresses of both |
 //! | `/health` | 200, or 503 while the node serves no streams |
-//! | `/` | 200 |
+//! | `/` | 200; a browser is sent to the web client, if that is enabled |
 //!
 //! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`. Once [`crate::ports::bosh::http`] or
 //! [`crate::ports::upload`] has admitted it, it may be idle for [`IDLE`], and has [`EXCHANGE`] for each request with its response.

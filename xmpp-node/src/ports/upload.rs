@@ -14,7 +14,7 @@ mod leader;
 pub(crate) mod limits;
 mod receive;
 mod send;
-mod turns;
+pub(super) mod turns;
 
 use std::fmt;
 use std::sync::Arc;
@@ -32,6 +32,7 @@ use xmpp_core::modules::upload::{FileId, Head, Keys, uploads};
 use self::bucket::Opened;
 use self::receive::Pace;
 use self::turns::Turns;
+use super::page::origin_of;
 use crate::connection::{StreamContext, Welcome};
 use crate::replication::consensus::Consensus;
 use crate::runtime::admission::Source;
@@ -62,7 +63,7 @@ pub(crate) struct Client {
 
 /// The status and the text of an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct UploadError(StatusCode, &'static str);
+pub(super) struct UploadError(StatusCode, &'static str);
 
 const NOT_FOUND: UploadError = UploadError(
     StatusCode::NOT_FOUND,
@@ -116,6 +117,17 @@ impl Files {
             .answered(method, response.status().as_u16());
         headers::protect(response.headers_mut());
         response
+    }
+
+    /// The origins to which clients connect for files.
+    pub(super) fn origins(&self) -> Vec<String> {
+        let own = uploads(&self.context.applied.router())
+            .settings()
+            .and_then(|it| origin_of(&it.url));
+        let bucket = self.bucket.get(&self.context);
+        own.into_iter()
+            .chain(bucket.and_then(|it| origin_of(it.endpoint())))
+            .collect()
     }
 
     /// The file that a path names. Its last segment is only for people, so a proxy may encode that in its own way.

@@ -490,6 +490,19 @@ declare::requests! {
     /// Shows the chat settings, without secrets.
     "show_chat" ShowChat {} -> Box<Chat>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Changes the settings of the web client and of the pages of invitations. Omitted fields keep their values, which
+    /// the status shows as `web_apps.client`. Requires level 7.
+    #[cfg(feature = "v0_5")]
+    "set_web_client" SetWebClient {
+        /// Whether members serve the web client under `/chat/` while chat is enabled.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        enabled: Option<bool>,
+        /// The name that the pages show, with at most 100 characters. If it is empty, they show the domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        organization: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
     /// Sets how long a disconnected session with a push registration remains resumable. Requires level 6.
     "set_push_timeout" SetPushTimeout {
         /// 0 to 2 592 000 (30 days); with 0, the usual resumption timeout applies. If omitted, the default is restored: 72

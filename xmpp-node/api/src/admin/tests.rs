@@ -174,6 +174,11 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShowJitsi {},
         Request::SetChat(Box::default()),
         Request::ShowChat {},
+        #[cfg(feature = "v0_5")]
+        Request::SetWebClient {
+            enabled: Some(true),
+            organization: Some("Verona".into()),
+        },
         Request::SetPushTimeout { seconds: Some(60) },
         Request::ShowUpload {},
         Request::ShowStorage {},

@@ -51,6 +51,12 @@ impl UserInvitation {
         all.into_iter().filter(|(_, text)| !text.is_empty())
     }
 
+    /// The domain in its address.
+    #[must_use]
+    pub fn domain(&self) -> &str {
+        self.address.rsplit('@').next().unwrap_or_default()
+    }
+
     /// Whether a text has the form of an [`id`](Self::id), and so is not a link.
     #[must_use]
     pub fn is_id(text: &str) -> bool {

@@ -32,6 +32,36 @@ pub struct WebAppStatus {
     /// Usage of the limits on anonymous logins and on joining rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<LimitUsage>,
+    /// The web client; absent before release 0.5.0.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<WebClientStatus>,
+}
+
+/// The cluster's settings for the web client, and its files on this node.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct WebClientStatus {
+    /// Whether both chat and the web client are enabled.
+    pub enabled: bool,
+    /// The name that the web client and invitations show.
+    pub organization: Option<String>,
+    /// The address of the client, if the public URL of the HTTPS port is known.
+    pub url: Option<String>,
+    /// The version of Converse.js on this node, if it is installed.
+    pub version: Option<String>,
+    /// Whether the library for OMEMO is installed on this node.
+    pub omemo: bool,
+}
+
+#[cfg(feature = "v0_5")]
+impl WebClientStatus {
+    /// Whether the node should serve the client, but lacks its files.
+    #[must_use]
+    pub const fn is_missing(&self) -> bool {
+        self.enabled && self.version.is_none()
+    }
 }
 
 /// How much of a limit is used.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bytesize::ByteSize;
 use clap::{Args, ValueEnum};
-use xmpp_node_api::admin::{Chat, Upload, UploadBucket};
+use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 
 use crate::kept::Kept;
 use crate::{Failure, prompt};
@@ -23,6 +23,9 @@ pub(crate) struct Options {
     /// Maximum amount of data that a user can store per day, excluding file contents. The value `default` means 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
+    /// Name that invitations and the web client show, or '' to show the domain.
+    #[arg(long, value_name = "NAME", alias = "organisation")]
+    organization: Option<String>,
     /// Skip the confirmation prompt when a shorter retention erases messages or files.
     #[arg(long)]
     pub(super) yes: bool,
@@ -85,6 +88,8 @@ enum Service {
     Push,
     /// Password changes by users (XEP-0077).
     PasswordChange,
+    /// Chat in the browser with Converse.js. It is off unless you enable it.
+    WebClient,
 }
 
 /// The value of an option that can also bring the default back.
@@ -135,6 +140,21 @@ impl Options {
             (false, _) => Some(self.files.applied_to(upload.unwrap_or_default())?),
         };
         Ok(chat)
+    }
+
+    /// The request for the web client and the organisation, if the options name either.
+    pub(super) fn web_client(&self) -> Result<Option<Request>, Failure> {
+        let is_wanted = self.with.contains(&Service::WebClient);
+        let is_named = is_wanted || self.without.contains(&Service::WebClient);
+        let request = Request::SetWebClient {
+            enabled: is_named.then_some(is_wanted),
+            organization: self.organization.clone(),
+        };
+
+        match request.fault() {
+            Some(fault) => Err(Failure::Usage(format!("--organization: {}", fault.reason))),
+            None => Ok((is_named || self.organization.is_some()).then_some(request)),
+        }
     }
 
     /// What is risky about the `upload` settings that these options bring back after uploads were disabled.

@@ -6,7 +6,7 @@ use xmpp_core::modules::archive;
 use xmpp_doctor::status::apps::refused_push;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Rooms, Upload, UploadLimits, UploadState};
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::status::{NodeStatus, WebClientStatus};
 use xmpp_node_client::text::store_text;
 
 use super::options::is_off;
@@ -21,6 +21,9 @@ pub(super) struct Shown {
     #[serde(skip_serializing_if = "Option::is_none")]
     disabled_upload: Option<Upload>,
     limits: Limits,
+    /// A node older than 0.5.0 has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    web_client: Option<WebClientStatus>,
     /// The domains of rooms.
     rooms: Vec<String>,
     #[serde(skip)]
@@ -82,6 +85,7 @@ impl Shown {
             chat,
             disabled_upload,
             limits,
+            web_client: web_client_of(status).cloned(),
             rooms,
             store: status.store.as_ref().map(store_text),
             push_gap: push_gap.map(|it| format!("{}: {}", it.effect, it.fix.on(&platform))),
@@ -129,9 +133,12 @@ impl Shown {
                 switch(!self.rooms.is_empty(), &self.rooms.join(", ")),
             ),
         ];
+        let rows = rows
+            .into_iter()
+            .chain(self.web_client.iter().flat_map(web_client));
         let store = self.store.iter().map(|it| ("Store", it.clone()));
         let missing = self.missing.iter().map(|it| ("Missing", it.clone()));
-        let rows = rows.into_iter().chain(store).chain(missing);
+        let rows = rows.chain(store).chain(missing);
         rows.map(|(label, value)| format!("{label:<15}: {value}\n"))
             .collect()
     }
@@ -173,10 +180,35 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
         (!has_http)
             .then(|| format!("the HTTPS port for {who} on {name} is not configured: {https}")),
         chat.upload.is_none().then(|| format!("files: {files}")),
+        web_client_of(status).filter(|it| it.is_missing()).map(|_| {
+            let fix = setup::install_web_client().on(&Platform::current());
+            format!("the web client is not installed on {name}: {fix}")
+        }),
     ]
     .into_iter()
     .flatten()
     .collect()
+}
+
+fn web_client_of(status: &NodeStatus) -> Option<&WebClientStatus> {
+    status.web_apps.as_ref()?.client.as_ref()
+}
+
+/// The rows about the web client and the organisation.
+fn web_client(client: &WebClientStatus) -> Vec<(&'static str, String)> {
+    let state = match (client.enabled, &client.version) {
+        (false, _) => "off".to_owned(),
+        (true, None) => "on, but not installed".to_owned(),
+        (true, Some(version)) => format!(
+            "on, at {} (Converse.js {version}, {} OMEMO)",
+            client.url.as_deref().unwrap_or("/chat/ on the HTTPS port"),
+            if client.omemo { "with" } else { "without" }
+        ),
+    };
+
+    let mut rows = vec![("Web client", state)];
+    rows.extend(client.organization.clone().map(|it| ("Organization", it)));
+    rows
 }
 
 fn upload(upload: &Upload, in_force: Option<UploadLimits>) -> String {

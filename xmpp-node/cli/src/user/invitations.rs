@@ -5,11 +5,13 @@ use std::fmt::Write as _;
 use clap::{Args, Subcommand, ValueEnum};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
+use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{
     InvitationKind, InvitationLink, Request, Secret, UserInvitation, UserInvitations, call,
 };
 use xmpp_node_api::time::parse_duration;
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use super::typed_user;
 use crate::terminal::inline;
@@ -112,7 +114,7 @@ impl Invite {
         };
         let link = client.request(request).await?;
         let notes = crate::group::notes_for(client, &link.invitation).await;
-        Answer::of(output, &link, || render_link(&link, self.qr) + &notes)
+        answer(client, output, &link, self.qr, &notes).await
     }
 }
 
@@ -127,7 +129,7 @@ impl ResetPassword {
             valid_seconds: self.valid_for,
         };
         let link = client.request(request).await?;
-        Answer::of(output, &link, || render_link(&link, self.qr))
+        answer(client, output, &link, self.qr, "").await
     }
 }
 
@@ -166,6 +168,32 @@ impl InvitationCommand {
             }
         }
     }
+}
+
+/// Prints a new link, and warns if the invitee's devices will not trust the server.
+async fn answer(
+    client: &AdminClient,
+    output: Output,
+    link: &InvitationLink,
+    qr: Qr,
+    notes: &str,
+) -> Result<Answer, Failure> {
+    // The link cannot be shown again, so a failure here must not hide it.
+    let status = client.status().await.ok();
+    let mut private = status.iter().flat_map(|it| &it.private_certificates);
+    let private = private.find(|it| it.domain == link.invitation.domain());
+
+    let mut text = render_link(link, qr);
+    if let Some(private) = private {
+        let warning = setup::invitation_warning(private, link.url.is_some());
+        let fix = setup::public_certificate().on(&Platform::current());
+        say(format_args!("Warning: {warning}\nFix: {fix}\n"));
+
+        if let Some(fingerprint) = &private.ca_fingerprint {
+            let _ = writeln!(text, "CA fingerprint (SHA-256): {fingerprint}");
+        }
+    }
+    Answer::of(output, link, || text + notes)
 }
 
 fn render_link(link: &InvitationLink, qr: Qr) -> String {

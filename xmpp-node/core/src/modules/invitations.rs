@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::adhoc::with_token;
 use self::creation::create;
-pub use self::links::{PAGE_PATH, TokenHash, base_url, page_url};
+pub use self::links::{PAGE_PATH, TokenHash, base_url, leading_token, page_url};
 pub use self::table::{Invitation, Kind, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
 use super::groups::Welcome;
 use super::roster::{self, Subscription};

@@ -332,6 +332,15 @@ fn web_apps_find_the_same_at_every_node_and_relays_answer() {
         "key clients.anonymous",
     );
     assert_eq!(finding.evidence, ["xmpp1: yes", "xmpp2: no", "xmpp3: yes"]);
+
+    let mut without_files = offer.clone();
+    without_files.client.get_or_insert_default().enabled = true;
+    only(
+        &all(&without_files, None),
+        Code::WebClientMissing,
+        "node xmpp2",
+    );
+
     let low = LevelStatus {
         current: 1,
         ..LevelStatus::default()

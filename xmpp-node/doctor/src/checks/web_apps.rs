@@ -19,6 +19,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         .collect();
     let mut found: Vec<Finding> = differences(&nodes).collect();
     found.extend(too_early(&nodes));
+    found.extend(nodes.iter().filter_map(missing_client));
     let limits = nodes.iter().flat_map(|(_, offer)| &offer.limits);
     found.extend(limits.filter_map(nearly_full));
     found.extend(facts.relays.iter().flat_map(relay));
@@ -63,6 +64,20 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
             format!("the operator applies a changed setting to one pod at a time: {PLAN}"),
         )))
     })
+}
+
+/// Finds a node that cannot serve the web client.
+fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Finding> {
+    offer.client.as_ref().filter(|it| it.is_missing())?;
+
+    let finding = Finding::new(
+        Code::WebClientMissing,
+        Severity::Warning,
+        format!("node {}", status.name),
+        "the web client is enabled, but not installed",
+    );
+    let finding = finding.seen("browsers get status 503 for /chat/ from this node");
+    Some(finding.mended_by(crate::setup::install_web_client()))
 }
 
 /// Finds log-in without a password that the level of the cluster does not allow yet.

@@ -1,7 +1,7 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
 
 use xmpp_core::modules::store::disabled_chat::{self, Selection};
-use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store};
+use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store, web_client};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
@@ -93,6 +93,31 @@ impl Node {
         let command = sleep::Command::SetTimeout(seconds).into();
         let done = self.configure_at_level(&command, Level::SLEEP).await;
         done.map_err(|error| self.level_failure(error, Level::SLEEP))
+    }
+
+    pub(super) async fn set_web_client(
+        &self,
+        enabled: Option<bool>,
+        organization: Option<String>,
+    ) -> Result<(), AdminError> {
+        let old = web_client::settings(&self.streams.applied.router()).clone();
+        let name = organization.map(|it| Some(it.trim().to_owned()).filter(|it| !it.is_empty()));
+
+        // Only changes are proposed, so the defaults need no level.
+        let changes = [
+            enabled
+                .filter(|it| *it != old.is_on)
+                .map(web_client::Command::Enable),
+            name.filter(|it| *it != old.organization)
+                .map(web_client::Command::SetOrganization),
+        ];
+        for change in changes.into_iter().flatten() {
+            let done = self
+                .configure_at_level(&change.into(), Level::WEB_CLIENT)
+                .await;
+            done.map_err(|error| self.level_failure(error, Level::WEB_CLIENT))?;
+        }
+        Ok(())
     }
 
     /// Switches the store on, unless the cluster has one.

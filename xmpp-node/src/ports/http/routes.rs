@@ -16,7 +16,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
 use crate::connection::Welcome;
-use crate::ports::{api, bosh, upload};
+use crate::ports::{api, bosh, page, upload, web_client};
 use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 /// A request for the stream.
@@ -38,7 +38,8 @@ pub(super) async fn answer(
 ) -> Response<Body> {
     let is_invitation = request.uri().path().starts_with(PAGE_PATH);
     let is_api = request.uri().path().starts_with(api::PATH);
-    if !is_invitation && !is_api && !request.uri().path().starts_with(upload::PATH) {
+    let is_client = web_client::is_asked_for(&conversation.shared.context, request.uri().path());
+    if !is_invitation && !is_api && !is_client && !request.uri().path().starts_with(upload::PATH) {
         return answer_for_streams(request, conversation)
             .await
             .map(Body::from);
@@ -64,6 +65,10 @@ pub(super) async fn answer(
             .await;
     }
     let client = upload::Client { source, admitted };
+    if is_client {
+        let (request, _) = request.into_parts();
+        return Box::pin(web_client::answer(conversation.shared, &request, client)).await;
+    }
     // In a box, since most connections are WebSockets.
     Box::pin(conversation.shared.files.answer(request, client)).await
 }
@@ -135,6 +140,7 @@ async fn answer_for_streams(
                 "this node is not accepting clients\n",
             ),
         },
+        "/" if web_client::is_visit(context, request.headers()) => page::redirect("chat/"),
         // The health checks of load balancers ask for it.
         "/" => plain(StatusCode::OK, about),
         _ => {
@@ -189,7 +195,7 @@ fn check_client(
 ) -> Result<Source, HttpError> {
     let (context, source) = (&conversation.shared.context, source(headers, conversation));
     check_protection(source, conversation)?;
-    if !is_allowed(headers, &context.origins) {
+    if !is_allowed(headers, &context.origins) && !web_client::is_origin(context, headers) {
         let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
         let origin: String = origin.unwrap_or_default().chars().take(253).collect();
         let detail = format!("the origin {origin:?} is not in clients.websocket_origins");

@@ -116,6 +116,11 @@ impl Bucket {
         })
     }
 
+    /// The URL with which those of all objects begin.
+    pub(super) fn endpoint(&self) -> &str {
+        self.client.settings().endpoint.as_str()
+    }
+
     /// The URL for the PUT of a file. The bucket refuses another length, and another type than a declared one.
     pub(super) fn put_url(&self, key: &str, head: &Head) -> Url {
         let length = head.size.to_string();

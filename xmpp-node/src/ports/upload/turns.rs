@@ -18,23 +18,23 @@ const SHARE: usize = 8;
 
 /// The transfers in one direction.
 #[derive(Debug)]
-pub(super) struct Turns {
+pub(in crate::ports) struct Turns {
     most: usize,
     taken: Arc<watch::Sender<HashMap<Source, usize>>>,
 }
 
 /// The right to one transfer, until it is dropped.
-pub(super) struct Turn(Source, Arc<watch::Sender<HashMap<Source, usize>>>);
+pub(in crate::ports) struct Turn(Source, Arc<watch::Sender<HashMap<Source, usize>>>);
 
 impl Turns {
-    pub(super) fn new(most: usize) -> Self {
+    pub(in crate::ports) fn new(most: usize) -> Self {
         Self {
             most,
             taken: Arc::default(),
         }
     }
 
-    pub(super) async fn take(&self, source: Source) -> Result<Turn, UploadError> {
+    pub(in crate::ports) async fn take(&self, source: Source) -> Result<Turn, UploadError> {
         let mut freed = self.taken.subscribe();
         let waiting = async {
             while !self.try_take(source) {

@@ -19,6 +19,12 @@ pub(in crate::admin) fn push_timeout_fault(seconds: u32) -> Option<&'static str>
     (seconds > 30 * 86_400).then_some("must be at most 2592000 (30 days)")
 }
 
+#[cfg(feature = "v0_5")]
+pub(in crate::admin) fn organization_fault(name: &str) -> Option<&'static str> {
+    (name.chars().count() > 100 || name.contains(char::is_control))
+        .then_some("must be one line of at most 100 characters")
+}
+
 pub(in crate::admin) fn days_fault(days: u32) -> Option<&'static str> {
     (!(1..=36_500).contains(&days)).then_some("must be 1 to 36500")
 }

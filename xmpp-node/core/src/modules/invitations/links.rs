@@ -39,7 +39,7 @@ impl TokenHash {
         let (_, rest) = link
             .rsplit_once(";preauth=")
             .or_else(|| link.rsplit_once(PAGE_PATH))?;
-        rest.split([';', '?', '#']).next().map(Self::of)
+        Some(Self::of(leading_token(rest)))
     }
 
     /// The name of the invitation in lists and logs: 12 hexadecimal digits, which reveal nothing of the token.
@@ -69,6 +69,14 @@ impl Invitation {
         let (local, domain) = (local.unwrap_or_default(), self.address.domain());
         format!("xmpp:{local}{domain}?{action};preauth={token}{more}")
     }
+}
+
+/// The token with which a text begins. A link that is copied from a sentence often ends in
+/// punctuation.
+#[must_use]
+pub fn leading_token(text: &str) -> &str {
+    let mut parts = text.split(|it: char| !it.is_ascii_alphanumeric());
+    parts.next().unwrap_or_default()
 }
 
 /// The public URL of the HTTPS port, if the cluster knows it.

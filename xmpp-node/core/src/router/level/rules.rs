@@ -297,6 +297,8 @@ impl Level {
     pub const APPLICATIONS: Self = V0_5;
     /// The sealed upload settings can name the addressing style of the bucket.
     pub const BUCKET_STYLE: Self = V0_5;
+    /// The cluster stores whether it serves the web client, and the name of the organisation.
+    pub const WEB_CLIENT: Self = V0_5;
     /// Imports remember what they have withdrawn, and can refuse to give it back.
     pub const WITHDRAWN_ACCESS: Self = V0_5;
     /// Every change of rights in a room applies to its occupants and its push recipients.

@@ -16,6 +16,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("extdisco", ""),
     ("contact_addresses", ""),
     ("web_accounts", ""),
+    ("web_client", ""),
     ("acme", ""),
     ("shared_certificate", ""),
     ("sizing", ""),

@@ -440,6 +440,8 @@ fn a_link_escapes_its_user_and_leads_back_to_its_token() {
         &uri,
         "xmpp:a@b?roster;preauth=t;ibr=y",
         "https://a.test/invite/t?from=mail",
+        "https://a.test/invite/t/",
+        "(https://a.test/invite/t),",
     ] {
         assert_eq!(TokenHash::of_link(link), Some(TokenHash::of("t")), "{link}");
     }

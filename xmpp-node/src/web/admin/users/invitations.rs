@@ -2,6 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
+use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{
     AdminError, InvitationKind, InvitationLink, Request, Secret, UserInvitation, call,
 };
@@ -105,7 +106,7 @@ async fn invite(admin: Admin, mut form: Form) -> Page {
             admin.request(request).await
         };
         match created.await {
-            Ok(link) => return show(&admin, &link),
+            Ok(link) => return show(&admin, &link).await,
             Err(error) => form.fail(error),
         }
     }
@@ -141,7 +142,7 @@ async fn reset(admin: Admin, mut form: Form) -> Page {
             admin.request(request).await
         };
         match created.await {
-            Ok(link) => return show(&admin, &link),
+            Ok(link) => return show(&admin, &link).await,
             Err(error) => form.fail(error),
         }
     }
@@ -176,7 +177,12 @@ fn lifetime(form: &Form) -> Result<Option<u32>, AdminError> {
 }
 
 /// The response to the POST itself, since a redirection would put the token into a URL of these pages.
-fn show(admin: &Admin, link: &InvitationLink) -> Page {
+async fn show(admin: &Admin, link: &InvitationLink) -> Page {
+    // The link cannot be shown again, so a failure here must not hide it.
+    let status = admin.request(call::Status {}).await.ok();
+    let mut private = status.iter().flat_map(|it| &it.private_certificates);
+    let private = private.find(|it| it.domain == link.invitation.domain());
+
     let title = match link.invitation.kind {
         InvitationKind::Reset => "Password reset",
         _ => "Invitation",
@@ -193,6 +199,13 @@ fn show(admin: &Admin, link: &InvitationLink) -> Page {
             }
             @if let Some(url) = &link.url { (field("url", "Link to send", url)) }
             (field("uri", "Link for apps", &link.uri))
+            @if let Some(private) = private {
+                p.note { "Warning: " (setup::invitation_warning(private, link.url.is_some())) "." }
+                p { "Fix: " (with_commands(&setup::public_certificate().on(&Platform::current()))) }
+                @if let Some(fingerprint) = &private.ca_fingerprint {
+                    p { "CA fingerprint (SHA-256): " code { (fingerprint) } }
+                }
+            }
             (qr_code(link.uri.expose()))
             @if link.url.is_none() {
                 p.note { (with_commands("There is no link for browsers. To get one, set the public URL of the HTTPS port with `xmpp user invitation set --url URL`.")) }

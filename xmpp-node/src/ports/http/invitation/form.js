@@ -1,0 +1,11 @@
+// Passes the new password to the web client, which opens next in this tab and deletes it at once.
+// So the password appears in no URL and in no response.
+
+const KEY = "invitation-password";
+
+// If one of these pages is shown, the client has not opened.
+addEventListener("pageshow", () => sessionStorage.removeItem(KEY));
+
+addEventListener("submit", ({ target, submitter }) => {
+  if (submitter?.name === "next") sessionStorage.setItem(KEY, target.elements.password.value);
+});

@@ -1,0 +1,183 @@
+//! The installed files of Converse.js, as `scripts/web-client` arranges them: the file `VERSION`
+//! names a folder beside it, in which large files also have a compressed copy.
+//!
+//! Files are read for each request, so installing or upgrading them needs no restart.
+//!
+//! Bounds: [`CONCURRENCY`] downloads, which read [`CHUNK_BYTES`] at a time. They need no login, so
+//! they do not share the turns of uploaded files.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use axum::body::Body;
+use futures::stream;
+use hyper::header::{self, HeaderMap};
+use hyper::{Response, StatusCode};
+use tokio::fs::File;
+use tokio::io::AsyncReadExt as _;
+
+use crate::ports::page::{self, header_text};
+use crate::ports::upload::Client;
+use crate::ports::upload::turns::Turns;
+
+/// Names the directory of the files, in place of the default ones.
+const VARIABLE: &str = "XMPP_WEB_CLIENT_DIR";
+/// The directory of the files, relative to the prefix of an installation.
+const BELOW_PREFIX: &str = "share/xmpp-node/web-client";
+const CONCURRENCY: usize = 256;
+const CHUNK_BYTES: usize = 32 << 10;
+
+/// What is installed on this node.
+pub(super) struct Installed {
+    pub(super) version: String,
+    pub(super) has_omemo: bool,
+}
+
+impl Installed {
+    pub(super) fn find() -> Option<Self> {
+        let directory = directory()?;
+        let version = fs::read_to_string(directory.join("VERSION")).ok()?;
+        let version = version.trim();
+
+        let has = |file| directory.join(version).join(file).is_file();
+        (is_plain_name(version) && has("converse.min.js")).then(|| Self {
+            version: version.to_owned(),
+            has_omemo: has("libomemo.esm.min.js"),
+        })
+    }
+}
+
+/// The downloads of these files.
+#[derive(Debug)]
+pub(crate) struct Assets(Turns);
+
+impl Default for Assets {
+    fn default() -> Self {
+        Self(Turns::new(CONCURRENCY))
+    }
+}
+
+impl Assets {
+    pub(super) async fn send(
+        &self,
+        path: &str,
+        headers: &HeaderMap,
+        client: Client,
+    ) -> Response<Body> {
+        let path = path.strip_prefix('/').unwrap_or(path);
+        let Some((kind, directory)) = media_type(path).zip(directory()) else {
+            return page::not_found().map(Body::from);
+        };
+        let Ok(turn) = self.0.take(client.source).await else {
+            let text = Body::from("too many concurrent downloads: retry the request\n");
+            return page::respond(StatusCode::SERVICE_UNAVAILABLE, page::TEXT, text);
+        };
+
+        let compressed = directory.join(format!("{path}.gz"));
+        let is_compressed = accepts_gzip(headers) && compressed.is_file();
+        let chosen = if is_compressed {
+            compressed
+        } else {
+            directory.join(path)
+        };
+        let Some((file, length)) = open(&chosen).await else {
+            return page::not_found().map(Body::from);
+        };
+
+        // On a slow link, the script takes longer than a handshake may.
+        client.admitted.notify_one();
+        let chunks = stream::try_unfold((file, turn), |(mut file, turn)| async move {
+            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+            let read = file.read_buf(&mut chunk).await?;
+            io::Result::Ok((read > 0).then_some((chunk, (file, turn))))
+        });
+
+        let mut response = page::respond(StatusCode::OK, kind, Body::from_stream(chunks));
+        let mut set = |name, value: &str| page::set(&mut response, name, value);
+        set(header::CONTENT_LENGTH, &length.to_string());
+        // The path contains the version.
+        set(header::CACHE_CONTROL, "max-age=31536000, immutable");
+        set(header::VARY, "Accept-Encoding");
+        if is_compressed {
+            set(header::CONTENT_ENCODING, "gzip");
+        }
+        response
+    }
+}
+
+fn directory() -> Option<PathBuf> {
+    if let Some(named) = env::var_os(VARIABLE).filter(|it| !it.is_empty()) {
+        return Some(named.into());
+    }
+
+    let program = env::current_exe().unwrap_or_default();
+    let prefixes = program
+        .ancestors()
+        .nth(2)
+        .into_iter()
+        .chain([Path::new("/usr")]);
+    prefixes
+        .map(|it| it.join(BELOW_PREFIX))
+        .find(|it| it.is_dir())
+}
+
+async fn open(path: &Path) -> Option<(File, u64)> {
+    let file = File::open(path).await.ok()?;
+    let metadata = file.metadata().await.ok()?;
+    metadata.is_file().then_some((file, metadata.len()))
+}
+
+fn accepts_gzip(headers: &HeaderMap) -> bool {
+    let mut codings = header_text(headers, header::ACCEPT_ENCODING).split(',');
+    codings.any(|it| it.trim() == "gzip")
+}
+
+/// `None` if the path could leave the directory, or names another kind of file.
+fn media_type(path: &str) -> Option<&'static str> {
+    if !path.split('/').all(is_plain_name) {
+        return None;
+    }
+
+    Some(match path.rsplit_once('.')?.1 {
+        "css" => page::STYLE,
+        "ico" => "image/x-icon",
+        "js" => page::SCRIPT,
+        "json" => "application/json",
+        "png" => "image/png",
+        "svg" => "image/svg+xml",
+        "mp3" => "audio/mpeg",
+        "ogg" => "audio/ogg",
+        "ttf" => "font/ttf",
+        "txt" => page::TEXT,
+        "wasm" => "application/wasm",
+        _ => return None,
+    })
+}
+
+fn is_plain_name(name: &str) -> bool {
+    name.starts_with(|it: char| it.is_ascii_alphanumeric())
+        && name
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_known_kinds_of_files_inside_the_directory_are_served() {
+        assert_eq!(media_type("1.0/locales/pt_BR-po.js"), Some(page::SCRIPT));
+        for path in [
+            "../a.js",
+            "1/../../a.js",
+            "/a.js",
+            "%2e%2e/a.js",
+            "1/a.html",
+            "VERSION",
+            "",
+        ] {
+            assert_eq!(media_type(path), None, "{path}");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+// Starts Converse.js with the settings that the node has put into the page.
+
+const { domain, version, omemo, fileOrigins } = JSON.parse(document.body.dataset.settings);
+const assets = new URL(version, location.href).pathname;
+const fileHosts = fileOrigins.map((origin) => new URL(origin).hostname);
+
+// The form of an invitation leaves the password in this tab, and the node redirects to the address.
+function takeLogin() {
+  const password = sessionStorage.getItem("invitation-password");
+  sessionStorage.removeItem("invitation-password");
+
+  const jid = new URLSearchParams(location.hash.slice(1)).get("user");
+  if (jid) history.replaceState(null, "", location.pathname);
+  return jid && password ? { jid, password } : {};
+}
+
+// Converse.js opens a decrypted file by a blob: URL, which has the origin of this page, and a type
+// that the sender chooses. So only media that cannot contain scripts keep their type.
+function restrictBlobTypes() {
+  const create = URL.createObjectURL;
+  URL.createObjectURL = (blob) => {
+    const isMedia = /^(image|audio|video)\/[a-z0-9-]+$/.test(blob.type);
+    return create(isMedia ? blob : new Blob([blob], { type: "application/octet-stream" }));
+  };
+}
+
+// Converse.js lists a member of a room twice if it learns of the membership before the member joins.
+function mergeOccupants({ occupants }) {
+  occupants.on("add", (joined) => {
+    const jid = joined.get("jid");
+    if (!jid || !joined.get("occupant_id")) return;
+
+    occupants.find((other) => other.get("jid") === jid && !other.get("occupant_id"))?.destroy();
+  });
+}
+
+converse.plugins.add("cluster", {
+  initialize() {
+    const { api, state } = this._converse;
+    api.listen.on("chatRoomInitialized", mergeOccupants);
+
+    // The footer of the login form loads pictures from another host.
+    api.elements.define("converse-footer", class extends HTMLElement {});
+
+    // On a phone, an open chat hides the only other sign of a lost connection.
+    const notice = document.getElementById("connection");
+    state.connfeedback.on("change:connection_status", (_, status) => {
+      if (status === converse.env.Strophe.Status.RECONNECTING) notice.textContent = "Reconnecting…";
+    });
+    for (const event of ["connected", "reconnected", "disconnected"]) {
+      api.listen.on(event, () => notice.replaceChildren());
+    }
+
+    // Converse.js would keep the keys with which it logs in, also on a shared computer.
+    // It saves them at each change of the connection's status, so the connection loses them first.
+    api.listen.on("beforeLogout", () => {
+      delete api.connection.get()?.scram_keys;
+      return state.login_info && new Promise((done) => state.login_info.destroy({ success: done, error: done }));
+    });
+    api.listen.on("logout", () => location.reload());
+  },
+});
+
+restrictBlobTypes();
+converse.initialize({
+  ...takeLogin(),
+  default_domain: domain,
+  websocket_url: new URL("../xmpp-websocket", location.href).href.replace(/^http/, "ws"),
+  assets_path: assets,
+  notification_icon: `${assets}/images/logo/conversejs-filled.svg`,
+  whitelisted_plugins: ["cluster"],
+  blacklisted_plugins: omemo ? [] : ["converse-omemo", "converse-omemo-views"],
+  allow_registration: false,
+  muc_nickname_from_jid: true,
+  show_self_in_roster: false,
+  loglevel: "warn",
+
+  // By default, each of these contacts other hosts.
+  discover_connection_methods: false,
+  embed_3rd_party_media_players: false,
+  autocomplete_providers_url: "",
+  muc_search_service: "",
+  allowed_audio_domains: fileHosts,
+  allowed_image_domains: fileHosts,
+  allowed_video_domains: fileHosts,
+});
