@@ -103,6 +103,8 @@ spec:
     push: true
     pushTimeoutSeconds: 172800
     passwordChange: false
+    webClient: true
+    organization: Example Ltd
     upload:
       url: https://files.calls.example.test
       fileSize: 100Mi

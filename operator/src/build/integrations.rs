@@ -29,6 +29,8 @@ const OF_NGINX: [(&str, &str); 3] = [
 const UPLOAD: &str = "/upload";
 /// The path below which the landing pages of invitations are. By default, their links use the URL for files.
 const INVITE: &str = "/invite";
+/// The path below which the web client is.
+const WEB_CLIENT: &str = "/chat";
 /// Annotations by which ingress-nginx passes files on as they come. By default it refuses those above 1 MiB; members check the size.
 const OF_NGINX_FOR_FILES: [(&str, &str); 2] = [
     ("nginx.ingress.kubernetes.io/proxy-body-size", "0"),
@@ -105,6 +107,20 @@ pub fn integrations(
     ]
 }
 
+/// The paths below which members serve files and pages.
+fn prefixes(cluster: &Cluster) -> impl Iterator<Item = &'static str> {
+    let (has_files, has_client) = (
+        cluster.spec.upload().is_some(),
+        cluster.spec.has_web_client(),
+    );
+    let paths = [
+        has_files.then_some(UPLOAD),
+        (has_files || has_client).then_some(INVITE),
+        has_client.then_some(WEB_CLIENT),
+    ];
+    paths.into_iter().flatten()
+}
+
 fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
     let name = cluster.names.web_socket();
     let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
@@ -131,8 +147,7 @@ fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
     });
     let paths = paths
         .into_iter()
-        .chain(has_files.then_some((UPLOAD, "Prefix")))
-        .chain(has_files.then_some((INVITE, "Prefix")));
+        .chain(prefixes(cluster).map(|it| (it, "Prefix")));
     let api = cluster.spec.exposed_api();
     let paths = paths.chain(api.map(|(part, _)| (part.path(), "Prefix")));
     let backend = json!({ "service": { "name": name, "port": { "number": port(cluster) } } });
@@ -163,12 +178,12 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
     let matches = PATHS.map(|path| json!({ "path": { "type": "Exact", "value": path } }));
     let backends = json!([{ "name": name, "port": port(cluster) }]);
     let mut rules = vec![json!({ "matches": matches, "backendRefs": backends })];
-    if cluster.spec.upload().is_some() {
+    let below: Vec<Value> = prefixes(cluster)
+        .map(|it| json!({ "path": { "type": "PathPrefix", "value": it } }))
+        .collect();
+    if !below.is_empty() {
         rules.push(json!({
-            "matches": [
-                { "path": { "type": "PathPrefix", "value": UPLOAD } },
-                { "path": { "type": "PathPrefix", "value": INVITE } },
-            ],
+            "matches": below,
             "backendRefs": backends,
             // By default, Gateways with Envoy end a request after 15 seconds.
             "timeouts": { "request": "1h" },

@@ -10,7 +10,7 @@ use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterS
 /// A quantity of bytes.
 const SIZE: &str = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$";
 
-/// The chat services. Each service is enabled by default.
+/// The chat services. Each service except the web client is enabled by default.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ChatSpec {
@@ -41,6 +41,14 @@ pub struct ChatSpec {
     /// Users may change their own passwords (XEP-0077). Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_change: Option<bool>,
+    /// Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser. The members' image
+    /// must contain it. Requires cluster level 7. Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub web_client: Option<bool>,
+    /// The name that invitations and the web client show. Requires cluster level 7. Default: the domain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 100))]
+    pub organization: Option<String>,
     /// File uploads (XEP-0363).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
@@ -132,18 +140,26 @@ impl XmppClusterSpec {
         })
     }
 
+    /// Whether the spec asks for the web client.
+    #[must_use]
+    pub fn has_web_client(&self) -> bool {
+        self.chat.as_ref().and_then(|it| it.web_client) == Some(true)
+    }
+
     /// The database, if it is not the members' own.
     #[must_use]
     pub fn postgresql(&self) -> Option<&PostgresqlSpec> {
         self.chat.as_ref()?.postgresql.as_ref()
     }
 
-    /// Fills in what chat needs and the spec leaves out: clients, the port for browsers, and for files an Ingress.
+    /// Fills in what chat needs and the spec leaves out: clients, the port for browsers, and for files or the web client an Ingress.
     pub fn complete_for_chat(&mut self) {
         if self.chat.is_none() {
             return;
         }
-        let needs_url = self.upload().is_some_and(|it| it.url.is_none());
+        let needs_url = self
+            .upload()
+            .map_or_else(|| self.has_web_client(), |it| it.url.is_none());
         let clients = self.clients.get_or_insert_with(ClientsSpec::default);
         clients.enabled = true;
         clients.web_socket.get_or_insert_with(|| WebSocketSpec {

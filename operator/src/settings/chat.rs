@@ -45,6 +45,9 @@ pub struct Record {
     /// The operator has set the push timeout, and so restores the default when the field goes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_push_timeout: bool,
+    /// The same for the web client and the name of the organisation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_web_client: bool,
     /// The ports that members may still need, whatever the spec says now: they read and then empty a database that the store leaves.
     pub ports: BTreeSet<u16>,
 }

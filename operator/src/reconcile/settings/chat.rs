@@ -4,6 +4,7 @@
 //! keep members from being repaired.
 
 mod retention;
+mod web_client;
 
 use std::collections::BTreeSet;
 
@@ -41,18 +42,20 @@ impl Setting for ChatServices {
     fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let store = leader.store.as_ref();
         let store = store.map(|it| (it.backend, it.moving.map(|(to, _)| to)));
-        Some(hash(&(json!(store), with_volumes(ctx).volume_size())))
+        let facts = json!([store, web_client::is_absent(leader)]);
+        Some(hash(&(facts, with_volumes(ctx).volume_size())))
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let mut record = record(run.ctx);
-        let outcome = match &self.0 {
+        let mut outcome = match &self.0 {
             Err(_) => return Ok(()),
             Ok(Some(wanted)) => {
                 let asked = run.ctx.cluster.spec.chat.as_ref();
                 let timeout = asked.and_then(|it| it.push_timeout_seconds);
                 record.is_on = true;
                 record.has_push_timeout |= timeout.is_some();
+                record.has_web_client |= web_client::field(&run.ctx.cluster.spec).is_some();
                 record.ports = record.ports_with(&wanted.ports);
                 run.note(RECORD, Some(&record)).await?;
 
@@ -66,6 +69,12 @@ impl Setting for ChatServices {
             // The store stays where it is, and so do its ports.
             Ok(None) => run.end().await.map(|()| record.is_on = false),
         };
+
+        if outcome.is_ok() && record.has_web_client {
+            outcome = run.set_web_client().await;
+            record.has_web_client =
+                web_client::field(&run.ctx.cluster.spec).is_some() || outcome.is_err();
+        }
 
         run.faults.extend(outcome.err());
         run.note(RECORD, (record != Record::default()).then_some(&record))

@@ -48,3 +48,23 @@ async fn chat_waits_for_its_database_and_keeps_the_way_to_it_for_the_move_back()
     );
     assert!(may_reach(&world, 6432) && !may_reach(&world, 5432));
 }
+
+#[tokio::test]
+async fn the_web_client_gets_its_route_and_goes_with_its_field() {
+    let (mut world, member) = started("127.88.0.164").await;
+    let request = "set_web_client".to_owned();
+
+    let asked = json!({ "webClient": true, "upload": { "enabled": false } });
+    assert!(!changes(&mut world, asked.clone()).await.contains(&request));
+    assert_eq!(world.condition("ChatReady").1, "WaitsForLevel");
+
+    member.state().level = 7;
+    assert!(changes(&mut world, asked).await.contains(&request));
+    assert_eq!(world.condition("ChatReady").1, "Served");
+    let routes = world.server.get("ingresses", "xmpp-websocket").to_string();
+    let routed = ["/chat", "/invite", "/upload"].map(|it| routes.contains(it));
+    assert_eq!(routed, [true, true, false]);
+
+    assert!(changes(&mut world, json!({})).await.contains(&request));
+    assert!(!changes(&mut world, Value::Null).await.contains(&request));
+}

@@ -343,6 +343,10 @@ groups:
       upload.fileSize: 1Mi
       upload.totalSize: 200Mi
       upload.url: https://files.example.test
+  - at: {chat: {storage.size: 1Gi, clients.webSocket: {enabled: true, ingress: {}}}}
+    level: 7
+    given: {}
+    rows: {webClient: true, organization: Verona}
   - at: {chat.postgresql: {}}
     given: {secretName: db1}
     rows: {secretName: db2, key: other}

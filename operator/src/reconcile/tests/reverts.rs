@@ -20,7 +20,7 @@ fn base() -> Value {
         "domains": [{ "name": "staff.test", "usersFrom": from("staff") }],
         "rooms": { "enabled": true },
         "roomServices": [{ "domain": "rooms.test", "owners": ["juliet@example.test"] }],
-        "chat": { "pushTimeoutSeconds": 3600 },
+        "chat": { "pushTimeoutSeconds": 3600, "webClient": true },
         "limits": { "sessionQueueStanzas": 50_000 },
         "federation": { "blocked": ["spam.test"] },
         "web": { "adminsFrom": from("admins") },

@@ -54,6 +54,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) jitsi: Option<Value>,
     pub(in crate::reconcile) chat: Option<Value>,
     push_timeout: Option<u64>,
+    web_client: (bool, String),
     store: Option<Value>,
     pub(in crate::reconcile) limits: BTreeMap<String, u64>,
     pub(in crate::reconcile) expected_users: Option<u32>,
@@ -166,6 +167,10 @@ impl State {
             "remove_jitsi" => held.jitsi = None,
             "set_chat" => self.set_chat(fields),
             "set_push_timeout" => held.push_timeout = fields["seconds"].as_u64(),
+            "set_web_client" => {
+                let name = fields["organization"].as_str().expect("a name");
+                held.web_client = (fields["enabled"] == true, name.to_owned());
+            }
             "move_store" => held.store = Some(fields.clone()),
             "set_size" => {
                 held.expected_users = fields["expected_users"].as_u64().map(|it| it as u32)
