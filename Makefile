@@ -15,7 +15,8 @@ demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fau
 	@scripts/require && scripts/claim
 	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 4 to 5 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
-	$(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
+	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
+	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
 cluster: ## build the images and run an XMPP cluster on a local Kubernetes; needs Docker and kind, or root on Linux
 	@scripts/cluster up

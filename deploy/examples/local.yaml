@@ -26,7 +26,14 @@ spec:
   bridges:
     - name: cb1
     - name: cb2
+  groups:
+    - name: Everyone
+      everyone: true
+      rooms:
+        - name: general
+          title: General
   chat:
+    webClient: true
     upload:
       url: https://example.test:5443
   clients:

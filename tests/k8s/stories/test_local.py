@@ -65,6 +65,19 @@ def test_a_client_logs_in_as_printed(bed: Bed, namespace: str, printed: str) -> 
         assert client.bind().startswith(f"{user}@{domain}/")
 
 
+def test_the_printed_address_serves_the_web_client(bed: Bed, namespace: str, folder: Path, printed: str) -> None:
+    if os.environ.get("XMPP_WEB_CLIENT") == "no":
+        assert "Converse.js was not fetched" in printed
+        return
+
+    number, path = re.search(r"Web client +https://localhost:(\d+)(\S+)", printed).groups()
+    context = ssl.create_default_context(cafile=folder / "ca.crt")
+    context.check_hostname = False
+    with bed.port(namespace, "pod/xmpp-0", number) as port, closing(HTTPSConnection("localhost", port, context=context, timeout=CHANGE)) as web:
+        web.request("GET", path)
+        assert b"/converse.min.js" in web.getresponse().read()
+
+
 def test_the_web_pages_accept_the_printed_login(bed: Bed, namespace: str, folder: Path, printed: str) -> None:
     number, user, password = re.search(r"https://localhost:(\d+), user (\w+), password (\S+)", printed).groups()
     context = ssl.create_default_context(cafile=folder / "ca.crt")

@@ -1,9 +1,11 @@
-//! Gives the cluster of a demo users, rooms and the services for chat, so that somebody's own client can use it.
+//! Gives the cluster of a demo users, rooms and the services for chat, for the web client and for somebody's own.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use xmpp_node_api::admin::{Chat, Request, Upload};
+use xmpp_node_api::admin::{
+    Affiliations, Chat, GroupChange, Request, Response, RoomSettings, Upload,
+};
 use xmpp_node_client::secret::new_secret;
 
 use super::cluster::Cluster;
@@ -29,7 +31,11 @@ pub(super) async fn serve(cluster: &Cluster) -> Result<String, DemoError> {
         owners: Vec::new(),
     };
     cluster.call(0, &rooms).await?;
-    let mut text = "Chat with your own client:\n".to_owned();
+
+    let mut text = format!(
+        "Chat in a browser or with your own client:\n  Web      : {}\n",
+        welcome(cluster).await?
+    );
     let mut passwords = BTreeMap::new();
     for user in ["alice", "bob"] {
         let password =
@@ -66,4 +72,48 @@ pub(super) async fn serve(cluster: &Cluster) -> Result<String, DemoError> {
         cluster.pki().public_ca().display()
     );
     Ok(text)
+}
+
+/// Makes all users contacts with a common room, and enables the web client. Returns how to open it.
+async fn welcome(cluster: &Cluster) -> Result<String, DemoError> {
+    let client = match cluster.call(0, &Request::Status {}).await? {
+        Response::Status(status) => status.web_apps.and_then(|it| it.client),
+        _ => None,
+    };
+    let Some(client) = client else {
+        return Ok("not available, because the nodes run an earlier release".to_owned());
+    };
+
+    let url = client.version.and(client.url);
+    let requests = [
+        Request::CreateRoom {
+            name: "general".to_owned(),
+            settings: RoomSettings::default().private(),
+            affiliations: Affiliations::default(),
+            bookmark: None,
+        },
+        Request::SetGroup(Box::new(GroupChange {
+            name: "Everyone".to_owned(),
+            everyone: Some(true),
+            add_rooms: vec!["general".to_owned()],
+            ..GroupChange::default()
+        })),
+        Request::SetWebClient {
+            enabled: Some(url.is_some()),
+            organization: None,
+        },
+    ];
+    for request in &requests {
+        cluster.call(0, request).await?;
+    }
+
+    Ok(match url {
+        Some(url) => {
+            format!("{url} (accept the certificate; use a private window for the second user)")
+        }
+        None => {
+            "not available, because Converse.js is not installed; see docs/how-to/web-client.md"
+                .to_owned()
+        }
+    })
 }
