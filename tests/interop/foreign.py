@@ -122,6 +122,13 @@ def npm(folder):
     return made(folder.name, sources, lambda place: run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", cwd=place, tries=3))
 
 
+def web_client():
+    """The directory of the web client, as the project installs it."""
+    need("npm")
+    script = HERE.parents[1] / "scripts/web-client"
+    return made("web-client", [script], lambda place: run(script, place, env={"XMPP_WEB_CLIENT": "yes"}, tries=3))
+
+
 def maven(folder):
     """The class path of a folder with a pom.xml and Java sources, compiled."""
     need("mvn", "javac", "java")
@@ -192,6 +199,7 @@ def main():
         lambda: slidge(HERE / "bots/slidge"),
         lambda: npm(HERE / "bots/xmppjs"),
         lambda: npm(HERE / "bots/converse"),
+        web_client,
         lambda: npm(HERE / "bots/strophejs"),
         lambda: npm(HERE / "bots/oidc"),
         lambda: cargo(HERE / "bots/tokio-xmpp"),

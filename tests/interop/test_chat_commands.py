@@ -5,6 +5,9 @@ import subprocess
 import tarfile
 from pathlib import Path
 
+import pytest
+
+import foreign
 from conftest import binaries
 from harness import CEILING, Harness, Stream, eventually
 from test_domain_commands import xmpp
@@ -41,12 +44,14 @@ async def test_a_full_store_is_named_and_a_bundle_has_none_of_its_text(harness: 
         assert b"xmpp_store_healthy 0" in files["metrics.txt"] and not any(b"wherefore" in it for it in files.values())
 
 
-def test_the_demo_tells_a_client_all_that_it_needs(tmp_path: Path, port_offset: int) -> None:
+def test_the_demo_tells_a_client_all_that_it_needs(tmp_path: Path, port_offset: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client()))
     command = [binaries() / "xmpp", "demo", "--chat", "--for", "1s", "--rate", "0", "--dir", tmp_path / "run"]
     done = subprocess.run([*command, "--port-offset", str(port_offset)], capture_output=True, text=True, timeout=4 * CEILING)
     assert done.returncode == 0, done.stdout + done.stderr
     passwords, manifest = (json.loads((tmp_path / "run" / name).read_text()) for name in ("users.json", "demo.json"))
     assert f"alice@example.test, password {passwords['alice@example.test']}" in done.stdout
+    assert f"https://{manifest['nodes'][0]['websocket']}/chat/ " in done.stdout
     assert f"Trust    : {manifest['ca']}" in done.stdout and f"wss://{manifest['nodes'][0]['websocket']}/" in done.stdout
 
 
