@@ -117,7 +117,7 @@ async fn changes_of_the_chart_are_applied_or_refused_and_no_rule_vanishes() {
     is_held(
         &world,
         "UnsupportedInChart",
-        "XMPP_MUC_MODULES: event_sync_component is not supported",
+        "XMPP_MUC_MODULES: event_sync_component is replaced by a webhook",
     );
     let egress = world.server.get("networkpolicies", "xmpp")["spec"]["egress"].to_string();
     assert!(

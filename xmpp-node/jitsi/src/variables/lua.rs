@@ -36,7 +36,10 @@ pub(super) fn read(env: &mut Reader<'_>, features: &mut JitsiFeatures) -> Lua {
                 .flat_map(str::lines)
                 .map(str::trim);
             for line in lines.filter(|it| !it.is_empty()) {
-                option(env, name, line, &mut lua, features);
+                match line.contains("event_sync_component") {
+                    true => env.refuse(name, &unsupported("event_sync_component")),
+                    false => option(env, name, line, &mut lua, features),
+                }
             }
         }
     }
@@ -100,7 +103,9 @@ fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFe
 fn unsupported(module: &str) -> String {
     match module {
         "event_sync" | "event_sync_component" => format!(
-            "{module} is not supported, because this server does not send room events to applications; remove the module if you do not need them"
+            "{module} is replaced by a webhook that posts the same room events. Remove the module, and use its api_prefix as the URL: \
+             on hosts, run `xmpp app add meetings --events 'room.*' --webhook URL --webhook-format event_sync`; \
+             on Kubernetes, add the events room.* and a webhook with the format event_sync to spec.applications"
         ),
         "force_async_transcription" => format!(
             "{module} is not supported, because this server cannot start transcription by the videobridge; remove the module if you do not need it"

@@ -193,6 +193,7 @@ fn modules_whose_work_the_server_does_are_accepted() {
 fn room_events_and_transcription_are_refused_by_name() {
     for (module, words) in [
         ("event_sync_component", "room events"),
+        ("event_sync", "--webhook-format event_sync"),
         ("force_async_transcription", "cannot start transcription"),
     ] {
         let faults = read(&format!("XMPP_MUC_MODULES={module}")).expect_err(module);
