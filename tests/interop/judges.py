@@ -61,6 +61,7 @@ JUDGES = {
     "go-sendxmpp": (lambda: debian("go-sendxmpp"), "Go", "login with SASL PLAIN, and file upload"),
     "biboumi": (lambda: debian("biboumi"), "C++", "an unmodified IRC gateway behind the sidecar, including failover and leader changes"),
     "slidge": (slidge, "Python", "unmodified gateways behind the sidecar: registration, chats, privileges, failover and leader changes"),
+    "standardwebhooks": (lambda: python("standardwebhooks"), "Python", "signatures of webhooks, during a rotation and across leader changes"),
     "openapi-spec-validator": (lambda: python("openapi-spec-validator"), "Python", "validity of the OpenAPI file; jsonschema validates real responses against it"),
     "Alertmanager": (lambda: debian("prometheus-alertmanager"), "Go", "an alert to a private room, through the incoming hook in Slack's format"),
     "schemathesis": (lambda: pinned("schemathesis", "openapi"), "Python", "generated valid and invalid requests to the application API"),

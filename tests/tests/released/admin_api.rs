@@ -14,7 +14,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use self::schemas::{Api, Growth, LATER, list, tag};
 
 /// The enums that must not gain variants, because an older reader cannot do without their value.
-const FIXED: [&str; 17] = [
+const FIXED: [&str; 18] = [
     // The operator and other members decide by these.
     "BridgeState",
     "FederationMode",
@@ -33,6 +33,7 @@ const FIXED: [&str; 17] = [
     "RoleName",
     "TokenKeys",
     "Transport",
+    "WebhookFormat",
     // The whole response would have to be omitted.
     "InvitationKind",
 ];

@@ -12,6 +12,7 @@ mod dependencies;
 mod devices;
 mod domains;
 mod entry;
+mod events;
 mod frozen;
 mod groups;
 mod incarnations;

@@ -93,6 +93,8 @@ fn used() -> Place {
     let dan = erasure::Target::User(accounts::jid("dan"));
     let schedule = erasure::Command::Schedule(dan, 1 << 40);
     place.harness.propose(1, &schedule.into());
+    // The events of a removal or a rename must name the user, so this application asks for none.
+    events::subscribe(&mut place.harness, "events", "message.*", &[]);
     let trim = crate::modules::store::Command::Trim(u64::MAX);
     place.harness.propose(1, &trim.into());
     place.forget();

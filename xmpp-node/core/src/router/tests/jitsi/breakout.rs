@@ -221,3 +221,28 @@ fn a_large_conference_is_told_in_steps_and_again_if_it_changes_meanwhile() {
     assert_eq!([got(0), got(1)], [vec![2], vec![2, 2]]);
     assert_eq!(meet.harness.router.deadline(), None);
 }
+
+#[test]
+fn events_name_the_conference_of_a_breakout_room_and_omit_lobby_and_focus() {
+    use crate::modules::events::Subject;
+
+    let mut meet = Meet::with(&["bob"]);
+    let mut shop = events::Shop::new(&mut meet.harness, "*");
+    meet.set("ann", "membersonly", "1");
+    knock(&mut meet, "cat");
+    assert_eq!(shop.news(&mut meet.harness), [""; 0]);
+
+    let side = add(&mut meet);
+    let created = shop.batch(&mut meet.harness, 9).events;
+    let Subject::Room(room) = &created[0].1.subject else {
+        panic!("{created:?}");
+    };
+    assert_eq!((created.len(), room.jid.as_str()), (1, side.as_str()));
+    assert_eq!(room.parent, ROOM.parse().ok());
+
+    go(&mut meet, "bob", ROOM, &side);
+    assert_eq!(
+        shop.news(&mut meet.harness),
+        ["room.left bob 1", "room.joined bob 1"]
+    );
+}

@@ -1,0 +1,177 @@
+//! The events of applications. The tests of each subject are in the files of this folder.
+
+mod causes;
+mod gaps;
+mod webhooks;
+
+use super::rooms::{Place, ROOM, client, full, session};
+use super::*;
+use crate::jid::Jid;
+use crate::module::Module as _;
+use crate::modules::applications::{self, Application};
+use crate::modules::archive;
+use crate::modules::events::{
+    Batch, Entry, Events, Feed, Reader, Settings, Subject, Webhook, feeds,
+};
+use crate::modules::store::{self, Model, RowId};
+
+const NOTHING: [&str; 0] = [];
+
+/// Gives an application a webhook for these types, in these domains.
+pub(super) fn subscribe(harness: &mut Harness, name: &str, types: &str, domains: &[&str]) {
+    harness.start_store();
+
+    let application = Application {
+        name: name.to_owned(),
+        version: applications::get(&harness.router, name).map_or(0, |it| it.version),
+        domains: domains.iter().map(|it| (*it).to_owned()).collect(),
+        ..Application::default()
+    };
+    let put = applications::Command::Put {
+        application: Box::new(application),
+        events: Some(Settings {
+            types: types.split(' ').map(str::to_owned).collect(),
+            webhook: Some(Webhook::default()),
+        }),
+        adopts_user: false,
+        most_users: 9,
+    };
+    harness.propose(1, &put.into());
+}
+
+/// The application `shop`, which reads its events.
+pub(super) struct Shop {
+    model: Model,
+    after: RowId,
+}
+
+impl Shop {
+    pub(super) fn new(harness: &mut Harness, types: &str) -> Self {
+        subscribe(harness, "shop", types, &[]);
+
+        Self {
+            model: Model::default(),
+            after: feed(harness).last,
+        }
+    }
+
+    pub(super) fn batch(&mut self, harness: &mut Harness, limit: u32) -> Batch {
+        harness.serve_store(&mut self.model);
+        assert!(restored(&snapshot(&harness.router)).expect("whole") == harness.router);
+
+        let mut reader = Reader::new("shop", feed(harness), Some(self.after), limit);
+        loop {
+            let answer = self.model.query(reader.query());
+            if let Some(batch) = reader.read(&harness.router, answer).expect("a store") {
+                assert!(batch.next.to_string() >= self.after.to_string());
+                self.after = batch.next;
+                return batch;
+            }
+        }
+    }
+
+    /// All new events and gaps, in short form.
+    pub(super) fn news(&mut self, harness: &mut Harness) -> Vec<String> {
+        let mut news = Vec::new();
+        while self.after < feed(harness).last {
+            let batch = self.batch(harness, 3);
+            news.extend(batch.gap.then(|| "gap".to_owned()));
+            news.extend(batch.events.iter().map(|(_, it)| self.short(it)));
+        }
+        news
+    }
+
+    fn short(&self, entry: &Entry) -> String {
+        let local = |jid: &Jid| jid.local().unwrap_or_default().to_owned();
+        let words: Vec<String> = match &entry.subject {
+            Subject::Message(message, users) => {
+                let mut rows = self.model.rows.iter();
+                let text = message.archived.and_then(|at| {
+                    let (_, row) =
+                        rows.find(|(key, row)| (key.0, row.id) == (at.collection, at.id))?;
+                    Some(format!("'{}'", row.searched_text()))
+                });
+                let parties = format!("{}>{}", local(&message.from), local(&message.to));
+                [parties]
+                    .into_iter()
+                    .chain(text)
+                    .chain(users.iter().map(local))
+                    .collect()
+            }
+            Subject::User(user, other) => [user].into_iter().chain(other).map(local).collect(),
+            Subject::Room(room) => vec![local(&room.jid)],
+            Subject::Occupant(_, client) => vec![client.nick.clone(), client.occupants.to_string()],
+        };
+
+        format!("{} {}", entry.kind.name(), words.join(" "))
+    }
+}
+
+fn feed(harness: &Harness) -> &Feed {
+    &feeds(&harness.router)["shop"]
+}
+
+/// Four users with archives, of whom Ann and Bob are available. The clock stands still.
+fn chat(types: &str) -> (Place, Shop) {
+    let mut place = Place::new();
+    let shop = Shop::new(&mut place.harness, types);
+
+    let settings = archive::Settings {
+        is_on: true,
+        ..archive::Settings::default()
+    };
+    place
+        .harness
+        .propose(1, &archive::Command::Set(settings).into());
+    for user in ["ann", "bob"] {
+        place.say(user, "presence", ">");
+    }
+
+    place.harness.wait(1);
+    (place, shop)
+}
+
+/// Ann writes to an address, or to the user of this name.
+fn write(place: &mut Place, to: &str, body: &str) {
+    let domain = if to.contains('@') {
+        ""
+    } else {
+        "@example.test"
+    };
+    let rest = format!("to='{to}{domain}' type='chat' id='{body}'><body>{body}</body>");
+    place.say("ann", "message", &rest);
+}
+
+/// The stream of a user's first client is closed or lost.
+fn disconnect(place: &mut Place, user: &str, is_closed: bool) {
+    let stream = place.harness.session(session(user)).stream;
+    place.harness.detach(2, session(user), stream, is_closed);
+}
+
+#[test]
+fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
+    let mut place = Place::with_room(&["ann"]);
+    place.harness.start_store();
+
+    place.enter("bob");
+    write(&mut place, &full("bob"), "hi");
+    disconnect(&mut place, "bob", true);
+
+    let router = &place.harness.router;
+    let state = &Events::entry(&router.modules).state;
+    assert_eq!((state.checksum(), store::journal(router).last()), (0, 0));
+    assert_eq!(Events::deadline(state), None);
+}
+
+#[test]
+fn only_eight_applications_have_events() {
+    let mut harness = Place::new().harness;
+    for number in 0..9 {
+        subscribe(&mut harness, &number.to_string(), "*", &[]);
+    }
+    assert_eq!(applications::all(&harness.router).len(), 8);
+
+    harness.propose(1, &applications::Command::Remove("0".to_owned()).into());
+    subscribe(&mut harness, "shop", "*", &[]);
+    assert!(feed(&harness).settings.is_some());
+}
