@@ -145,6 +145,16 @@ spec:
         issuers: [portal]
         audiences: [xmpp]
         roomOptional: true
+  # The members of a group have each other as contacts, and their apps join its rooms.
+  groups:
+    - name: Everyone
+      everyone: true
+      rooms:
+        - name: general
+          title: General
+    - name: Sales
+      domain: example.test
+      members: [juliet]
   # Additional chat room services.
   roomServices:
     - domain: rooms.staff.example.test

@@ -17,6 +17,7 @@ mod directory;
 mod domains;
 mod expose;
 mod federation;
+mod groups;
 mod jitsi;
 mod network;
 mod resources;
@@ -55,6 +56,7 @@ pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePor
 pub use self::federation::{
     FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec,
 };
+pub use self::groups::{GroupRoomSpec, GroupSpec};
 pub use self::jitsi::{
     AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
 };
@@ -202,6 +204,12 @@ pub struct XmppClusterSpec {
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
     pub room_services: Vec<RoomServiceSpec>,
+
+    /// Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an entry ends what it has
+    /// granted, and erases no user, room or message.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub groups: Vec<GroupSpec>,
 
     /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing this
     /// field causes a rolling restart. Changing its subfields does not restart pods. Removing this field ends all

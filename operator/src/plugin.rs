@@ -145,6 +145,9 @@ enum Command {
     /// Manage users: list, show, add, set, remove and more.
     #[command(alias = "users")]
     User(Passed),
+    /// Manage groups, whose members share contacts and rooms: list, show, add, set and remove.
+    #[command(alias = "groups")]
+    Group(Passed),
     /// Manage chat rooms: list, show, add, set, remove and more.
     #[command(alias = "rooms")]
     Room(Passed),
@@ -263,6 +266,7 @@ impl Cli {
         let answer = match self.command {
             Command::Web(command) => return command.execute(&access, output).await,
             Command::User(passed) => return remote().await?.pass("user", passed).await,
+            Command::Group(passed) => return remote().await?.pass("group", passed).await,
             Command::Room(passed) => return remote().await?.pass("room", passed).await,
             Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
             Command::App(passed) => return remote().await?.pass("app", passed).await,

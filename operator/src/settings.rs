@@ -8,6 +8,7 @@ pub mod domains;
 pub mod erasure;
 pub(crate) mod federation;
 pub mod grants;
+pub(crate) mod groups;
 pub mod limits;
 pub mod timeline;
 pub mod users;

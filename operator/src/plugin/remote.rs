@@ -248,6 +248,9 @@ fn managed(spec: &XmppClusterSpec, arguments: &[String]) -> Option<&'static str>
                 "if spec.federation.blocked lists this domain, the operator blocks it again. Delete the entry instead.",
             )
         }
+        ["group", "set" | "remove", ..] if !spec.groups.is_empty() => Some(
+            "the operator restores whatever spec.groups lists. To remove that, edit the manifest.",
+        ),
         ["room", "service"] | ["room", "service", "list" | "show", ..] => None,
         ["room", "serve" | "service" | "enable" | "disable", ..] => Some(
             "the operator reverts changes to room services that the XmppCluster defines. Edit spec.rooms or spec.roomServices instead.",

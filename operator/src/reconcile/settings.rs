@@ -14,6 +14,7 @@ mod chat;
 mod domains;
 mod federation;
 mod grants;
+mod groups;
 mod limits;
 mod rooms;
 mod run;
@@ -127,6 +128,7 @@ impl Reconciler {
 
         driver.drive(chat::ChatServices::read(ctx)).await?;
         driver.drive(limits::Limits::read(ctx)).await?;
+        needs_mark |= driver.drive(groups::Groups::read(ctx)).await?;
         driver.drive(federation::Federating::read(ctx)).await?;
         needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
         let applications = applications::Applications::read(ctx);

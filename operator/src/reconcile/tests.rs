@@ -22,6 +22,8 @@ mod fields;
 #[cfg(target_os = "linux")]
 mod grants;
 #[cfg(target_os = "linux")]
+mod groups;
+#[cfg(target_os = "linux")]
 mod jitsi;
 #[cfg(target_os = "linux")]
 mod member;

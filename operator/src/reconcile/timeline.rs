@@ -42,6 +42,7 @@ impl Reconciler {
             self.rewind_domains(ctx).await?;
             self.rewind_grants(ctx).await?;
             self.rewind_web(ctx).await?;
+            self.rewind_groups(ctx).await?;
             self.memory.of(ctx.cluster, Remembered::forget_state);
             let event = NewEvent {
                 warning: false,

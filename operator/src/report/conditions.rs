@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
+use self::types::{KEPT, ON_REQUEST};
 use super::{Findings, SERVED, UsersState};
 use crate::crd::status::XmppClusterStatus;
 use crate::members::view::Group;
@@ -13,37 +14,9 @@ use crate::settings::chat::store_trouble;
 
 mod capacity;
 mod spread;
+mod types;
 mod updates;
 mod users;
-
-/// The types that stay as they are after a failed reconciliation.
-const KEPT: [&str; 10] = [
-    "Conflict",
-    "Degraded",
-    "CertificatesReady",
-    "BridgesReady",
-    "UsersReady",
-    "VolumesReady",
-    "DnsPublished",
-    "MembersSpread",
-    "CapacityAvailable",
-    "UpdateAvailable",
-];
-
-/// Types that are there only if the spec asks for what they are about.
-const ON_REQUEST: &[&str] = &[
-    "ApplicationsReady",
-    "BackupsReady",
-    "BackupsVerified",
-    "ErasurePending",
-    "Isolated",
-    "JitsiConnected",
-    "Restored",
-    "RoomsReady",
-    "RouteReady",
-    "StoreReady",
-    "WebReady",
-];
 
 /// All conditions, sorted by type. `good` is the number of members that are ready and vote.
 pub(super) fn all(

@@ -116,6 +116,7 @@ fn severity(kind: &str) -> Severity {
         | "Conflict"
         | "DnsPublished"
         | "ErasurePending"
+        | "GroupsReady"
         | "LimitsReady"
         | "MembersSpread"
         | "Ready"

@@ -533,3 +533,9 @@ groups:
     level: 7
     given: {name: shop, events: ["*"], webhook: {url: "https://shop.example.test", ca: {configMapRef: {name: tls1}}}}
     rows: {webhook.ca.configMapRef.name: tls2, webhook.ca.configMapRef.key: other.crt}
+
+  # Groups
+  - at: {groups.0: {clients: {enabled: true, usersFrom: {secretRef: {name: ann}}}}}
+    given: {name: Sales, rooms: [{name: sales, title: Sales}]}
+    level: 7
+    rows: {name: Support, domain: other.test, everyone: true, members: [ann], rooms.0.name: leads, rooms.0.title: Leads}

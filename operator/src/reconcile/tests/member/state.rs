@@ -2,6 +2,7 @@
 
 mod applications;
 mod federation;
+mod groups;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
     AdminError, Application, Contacts, DirectoryFault, DirectoryStatus, DomainStatus,
-    ErasureStatus, ErasureTarget, ErrorCode, Federation, JitsiStatus, PendingErasure,
+    ErasureStatus, ErasureTarget, ErrorCode, Federation, GroupDetails, JitsiStatus, PendingErasure,
 };
 use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
 use xmpp_node_api::time::Timestamp;
@@ -26,6 +27,8 @@ pub(in crate::reconcile) struct State {
     /// The number of changes.
     pub(in crate::reconcile) index: u64,
     pub(in crate::reconcile) settings: Settings,
+    /// The titles of rooms. The operator leaves rooms behind, so they are not among the settings.
+    pub(in crate::reconcile) room_titles: BTreeMap<String, String>,
     /// Pending erasures with their grace periods.
     pub(in crate::reconcile) pending: BTreeMap<ErasureTarget, u64>,
     /// What was erased, as targets.
@@ -53,6 +56,8 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) default_service: Option<String>,
     pub(in crate::reconcile) jitsi: Option<Value>,
     pub(in crate::reconcile) chat: Option<Value>,
+    /// By domain and name.
+    pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,
@@ -95,8 +100,9 @@ impl State {
                 let account = |it: &Value| json!({ "name": it["name"], "role": it["role"], "replicated": true });
                 held.web.values().map(account).collect()
             }
+            "list_groups" | "show_group" | "set_group" | "remove_group" | "show_room"
+            | "create_room" | "set_room" => self.serve_groups(request, name, fields)?,
             "list_rooms" => self.rooms(),
-            "show_room" => return Err(AdminError::new(ErrorCode::UnknownRoom, "there is none")),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
             "show_limits" => self.limits(),

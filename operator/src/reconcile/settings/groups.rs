@@ -1,0 +1,237 @@
+//! `spec.groups`: adds and removes the entries of [`crate::settings::groups`]. A fault affects only
+//! `GroupsReady`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
+
+use super::run::refused;
+use super::{Results, Run, Setting, State, no_leader};
+use crate::reconcile::{ReconcileContext, Reconciler, Result};
+use crate::settings::groups::{Entry, Held, Part, Record, wanted};
+
+/// Key of the cluster's record: the [`Record`] of groups.
+const NOTE: &str = "groups";
+/// The maximum number of entries that one reconciliation adds, and that it removes.
+const MAX_CHANGES: usize = 50;
+
+pub(super) struct Groups {
+    wanted: BTreeMap<Entry, Option<String>>,
+    record: Record,
+    held: Held,
+}
+
+impl Groups {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+        let record: Record = ctx.noted(NOTE).unwrap_or_default();
+        let (wanted, held) = (wanted(&ctx.cluster.spec), Held::default());
+        (!wanted.is_empty() || !record.listed.is_empty()).then_some(Self {
+            wanted,
+            record,
+            held,
+        })
+    }
+
+    async fn observe(&mut self, run: &Run<'_>) -> Result<()> {
+        let named: BTreeSet<_> = self
+            .wanted
+            .keys()
+            .chain(&self.record.listed)
+            .map(|it| it.0.clone())
+            .collect();
+        self.held.0.clear();
+
+        for group in run.request(call::ListGroups {}).await? {
+            let key = (group.domain.clone(), group.name.clone());
+            if named.contains(&key) {
+                let show = call::ShowGroup {
+                    name: group.name,
+                    domain: Some(group.domain),
+                };
+                self.held.0.insert(key, *run.request(show).await?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the chosen ones of the entries that the spec no longer has.
+    async fn remove(&mut self, run: &mut Run<'_>, is_chosen: fn(&Part) -> bool) -> Result<()> {
+        let mut unwanted = self.record.listed.clone();
+        unwanted.retain(|it| is_chosen(&it.1) && !self.wanted.contains_key(it));
+        run.is_unfinished |= unwanted.len() > MAX_CHANGES;
+
+        for entry in unwanted.iter().take(MAX_CHANGES) {
+            let is_held = self.held.must_remove(entry, self.wanted.keys());
+            if !is_held || run.send(&entry.field(), &entry.request(false)).await? {
+                self.record.forget(entry);
+            }
+        }
+        Ok(())
+    }
+
+    async fn add(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let mut lacking = Vec::new();
+        for (entry, title) in &self.wanted {
+            if !self.held.has(entry) {
+                let was_listed = self.record.listed.contains(entry);
+                let is_ready = match &entry.1 {
+                    Part::Member(user) => is_meant(run, entry, user, was_listed).await?,
+                    Part::Room(name) => create_room(run, entry, name, title.clone()).await?,
+                    Part::Everyone | Part::Itself => true,
+                };
+                if !is_ready {
+                    continue;
+                }
+                lacking.push(entry);
+            }
+            self.record.listed.insert(entry.clone());
+        }
+
+        // Each entry is recorded before its request, so that an interruption loses none.
+        run.note(NOTE, Some(&self.record)).await?;
+        let mut added = 0;
+        for entry in lacking {
+            added += usize::from(run.send(&entry.field(), &entry.request(true)).await?);
+            if added == MAX_CHANGES {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// If several groups give one room a title, the first counts.
+    async fn set_titles(&self, run: &mut Run<'_>) -> Result<()> {
+        let mut seen = BTreeSet::new();
+        for (entry, title) in &self.wanted {
+            if let Some((room, title)) = self.held.room(entry).zip(title.as_ref())
+                && seen.insert(&room.jid)
+                && room.title != *title
+            {
+                let request = Request::SetRoom {
+                    name: room.name.clone(),
+                    settings: titled(Some(title.clone())),
+                    affiliations: Affiliations::new(),
+                    bookmark: None,
+                };
+                run.send(&entry.field(), &request).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Setting for Groups {
+    const NAME: &str = "groups";
+    const LEVEL: u16 = 7;
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        self.observe(run).await?;
+
+        // Only one group can have all users. The rest is removed last, so that a member who moves
+        // between two groups of a room stays in it.
+        self.remove(run, |it| *it == Part::Everyone).await?;
+        self.add(run).await?;
+        self.remove(run, |it| *it != Part::Itself).await?;
+
+        if run.changed {
+            run.event(
+                "GroupsChanged",
+                "updated the groups of spec.groups".to_owned(),
+            );
+            self.observe(run).await?;
+        }
+        if !run.is_unfinished {
+            self.remove(run, |it| *it == Part::Itself).await?;
+        }
+        self.set_titles(run).await?;
+
+        run.faults
+            .extend(self.held.shortage().map(|it| ("GroupFull", it)));
+        run.note(NOTE, Some(&self.record)).await
+    }
+
+    fn report(self, _: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+        let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
+        let (holds, text) = match state {
+            State::Failed(fault) => (Some(false), fault),
+            _ if self.wanted.is_empty() => return,
+            State::NoLeader => (None, no_leader()),
+            State::TooEarly(_) => says(
+                Some(false),
+                "WaitsForLevel",
+                "spec.groups requires cluster level 7: upgrade all members to release 0.5.0 or later",
+            ),
+            State::Changed => says(None, "Changing", "the operator is updating the groups"),
+            State::Unchanged => says(Some(true), "AsDesired", "the groups match spec.groups"),
+        };
+        results.set("GroupsReady", holds, text);
+    }
+}
+
+impl Reconciler {
+    /// *Writes.* Notes that removed members and rooms may be back.
+    pub(in crate::reconcile) async fn rewind_groups(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<()> {
+        let Some(mut record) = ctx.noted::<Record>(NOTE) else {
+            return Ok(());
+        };
+        record.rewind();
+        self.write_note(ctx, NOTE, Some(&record)).await
+    }
+}
+
+/// Whether a member exists, and is not the successor of a removed user whom the spec `was_listed` for.
+async fn is_meant(run: &mut Run<'_>, entry: &Entry, user: &str, was_listed: bool) -> Result<bool> {
+    let show = call::ShowUser {
+        name: user.to_owned(),
+    };
+    if let Some(error) = run.refusal(&show.clone().into()).await? {
+        run.faults.push(refused(&entry.field(), &error));
+        return Ok(false);
+    }
+
+    let is_successor = was_listed && run.request(show).await?.name_reused;
+    if is_successor {
+        let message = format!(
+            "{}: the listed user {user} was removed, and the name may now be somebody else's; delete it from the \
+             manifest, or confirm it with `kubectl xmpp group set --add-member`",
+            entry.field()
+        );
+        run.faults.push(("RemovedUserListed", message));
+    }
+    Ok(!is_successor)
+}
+
+/// Returns whether the room exists now.
+async fn create_room(
+    run: &mut Run<'_>,
+    entry: &Entry,
+    name: &str,
+    title: Option<String>,
+) -> Result<bool> {
+    let name = name.to_owned();
+    if run
+        .refusal(&Request::ShowRoom { name: name.clone() })
+        .await?
+        .is_none()
+    {
+        return Ok(true);
+    }
+
+    let request = Request::CreateRoom {
+        name,
+        settings: titled(title).private(),
+        affiliations: Affiliations::new(),
+        bookmark: Some(true),
+    };
+    run.send(&entry.field(), &request).await
+}
+
+fn titled(title: Option<String>) -> RoomSettings {
+    RoomSettings {
+        title,
+        ..RoomSettings::default()
+    }
+}

@@ -1,0 +1,81 @@
+//! Groups follow the spec, and keep what others have added to them.
+
+use serde_json::Value;
+use xmpp_node_api::admin::GroupMember;
+
+use super::domains::{requests, started};
+use super::member::Member;
+use super::*;
+
+const SALES: &str = "example.test/Sales";
+
+fn spec(members: &[&str], room: &str) -> Value {
+    json!({ "groups": [{ "name": "Sales", "members": members, "rooms": [{ "name": room }] }] })
+}
+
+/// The members and rooms of the group.
+fn held(member: &Member) -> Vec<String> {
+    let held = member.state().settings.groups[SALES].clone();
+    let members = held
+        .members
+        .iter()
+        .map(|it| it.jid.replace("@example.test", ""));
+    members
+        .chain(held.group.rooms.into_iter().map(|it| it.name))
+        .collect()
+}
+
+fn change_members(member: &Member, change: impl FnOnce(&mut Vec<GroupMember>)) {
+    change(
+        &mut member
+            .state()
+            .settings
+            .groups
+            .get_mut(SALES)
+            .expect("the group")
+            .members,
+    );
+}
+
+#[tokio::test]
+async fn only_what_the_spec_has_listed_is_removed_also_after_a_restore() {
+    let (mut world, member) = started("127.88.41.1").await;
+    for name in ["ann", "bob"] {
+        member
+            .state()
+            .settings
+            .passwords
+            .insert(name.to_owned(), json!("p"));
+    }
+    requests(&mut world, &spec(&["ann", "annn", "bob"], "sales")).await;
+    assert_eq!(world.condition("GroupsReady").1, "WaitsForLevel");
+
+    member.state().level = 7;
+    requests(&mut world, &json!({})).await;
+    assert_eq!(world.condition("GroupsReady").1, "Refused");
+    assert_eq!(held(&member), ["ann", "bob", "sales"]);
+
+    let jid = "invited@example.test".to_owned();
+    change_members(&member, |it| {
+        it.push(GroupMember {
+            jid,
+            ..GroupMember::default()
+        })
+    });
+    let backup = member.state().clone();
+    for _ in 0..2 {
+        *member.state() = backup.clone();
+        requests(&mut world, &spec(&["ann"], "sales@conference.example.test")).await;
+        assert_eq!(world.condition("GroupsReady").0, "True");
+        assert_eq!(held(&member), ["ann", "invited", "sales"]);
+    }
+
+    // Somebody else has got Ann's name.
+    member.state().erased.push("user/ann".to_owned());
+    change_members(&member, |it| drop(it.remove(0)));
+    requests(&mut world, &spec(&["ann"], "sales")).await;
+    assert_eq!(world.condition("GroupsReady").1, "RemovedUserListed");
+
+    requests(&mut world, &json!({ "groups": [] })).await;
+    assert_eq!(held(&member), ["invited"]);
+}

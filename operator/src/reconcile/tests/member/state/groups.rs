@@ -1,0 +1,78 @@
+//! The member's groups, and the rooms that they have.
+
+use serde_json::{Value, json};
+use xmpp_node_api::admin::{
+    AdminError, ErrorCode, GroupChange, GroupDetails, GroupMember, GroupRoom,
+};
+use xmpp_node_api::time::Timestamp;
+
+use super::State;
+
+impl State {
+    pub(super) fn serve_groups(
+        &mut self,
+        request: &str,
+        name: &str,
+        fields: &Value,
+    ) -> Result<Value, AdminError> {
+        let key = format!("{}/{name}", fields["domain"].as_str().unwrap_or_default());
+        let groups = &mut self.settings.groups;
+        match request {
+            "list_groups" => return Ok(groups.values().map(|it| json!(it.group)).collect()),
+            "show_group" => return Ok(json!(groups[&key])),
+            "show_room" => return self.show_room(name),
+            "set_group" => {
+                let wanted = serde_json::from_value(fields.clone()).expect("a change");
+                change(groups.entry(key).or_default(), wanted);
+            }
+            "remove_group" => drop(groups.remove(&key)),
+            _ => {
+                let title = fields["settings"]["title"].as_str().unwrap_or_default();
+                self.room_titles.insert(name.to_owned(), title.to_owned());
+            }
+        }
+
+        for room in groups.values_mut().flat_map(|it| &mut it.group.rooms) {
+            room.title.clone_from(&self.room_titles[&room.name]);
+        }
+        self.index += 1;
+        Ok(json!({}))
+    }
+
+    fn show_room(&self, name: &str) -> Result<Value, AdminError> {
+        if !self.room_titles.contains_key(name) {
+            return Err(AdminError::new(
+                ErrorCode::UnknownRoom,
+                "name: there is no such room",
+            ));
+        }
+
+        let room = json!({
+            "name": name, "jid": "", "occupants": 0, "created": Timestamp::from_unix_ms(0),
+            "persistent": true, "members_only": true, "password": false, "public": false,
+        });
+        Ok(json!({ "room": room, "occupants": [], "affiliations": [] }))
+    }
+}
+
+fn change(GroupDetails { group, members }: &mut GroupDetails, wanted: GroupChange) {
+    (group.name, group.domain) = (wanted.name, wanted.domain.unwrap_or_default());
+    group.everyone = wanted.everyone.unwrap_or(group.everyone);
+
+    members.retain(|it| !wanted.remove_members.contains(&it.jid));
+    members.extend(wanted.add_members.into_iter().map(|jid| GroupMember {
+        jid,
+        ..GroupMember::default()
+    }));
+
+    group
+        .rooms
+        .retain(|it| !wanted.remove_rooms.contains(&it.name));
+    group
+        .rooms
+        .extend(wanted.add_rooms.into_iter().map(|name| GroupRoom {
+            jid: format!("{name}@conference.example.test"),
+            name,
+            title: String::new(),
+        }));
+}

@@ -1,0 +1,168 @@
+//! `spec.groups`, taken apart into entries that are added and removed one by one.
+//!
+//! Invitations, directories and administrators change the same groups. So the operator removes only
+//! what the spec has listed, which it keeps in a [`Record`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use xmpp_node_api::admin::{GroupChange, GroupDetails, GroupRoom, Request};
+
+use crate::crd::XmppClusterSpec;
+
+/// The most removed entries that are remembered.
+const REMOVED: usize = 500;
+
+/// The domain and the name of a group.
+pub(crate) type Key = (String, String);
+
+/// One thing that the spec says of a group.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Entry(pub(crate) Key, pub(crate) Part);
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Part {
+    Everyone,
+    /// By address.
+    Member(String),
+    /// By name or address, as in the spec.
+    Room(String),
+    /// The group exists. It comes last, because only an empty group is removed.
+    Itself,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// What the cluster may have because of the spec.
+    pub(crate) listed: BTreeSet<Entry>,
+    /// What a restore could bring back. The oldest comes first.
+    removed: Vec<Entry>,
+}
+
+/// The groups that the cluster has, of those that the spec or the record names.
+#[derive(Debug, Default)]
+pub(crate) struct Held(pub(crate) BTreeMap<Key, GroupDetails>);
+
+/// The entries of the spec. That of a room may have a title.
+pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
+    let mut all = BTreeMap::new();
+    for group in &spec.groups {
+        let domain = group.domain.as_ref().unwrap_or(&spec.domain);
+        let entry = |part| Entry((domain.clone(), group.name.clone()), part);
+        let members = group.members.iter().map(|it| match it.contains('@') {
+            true => Part::Member(it.clone()),
+            false => Part::Member(format!("{it}@{domain}")),
+        });
+
+        let parts = members
+            .chain(group.everyone.then_some(Part::Everyone))
+            .chain([Part::Itself]);
+        all.extend(parts.map(|it| (entry(it), None)));
+        all.extend(
+            group
+                .rooms
+                .iter()
+                .map(|it| (entry(Part::Room(it.name.clone())), it.title.clone())),
+        );
+    }
+    all
+}
+
+impl Entry {
+    /// Its place in the spec, for messages.
+    pub(crate) fn field(&self) -> String {
+        format!("spec.groups[{}]", self.0.1)
+    }
+
+    /// The request that adds or removes it.
+    pub(crate) fn request(&self, adds: bool) -> Request {
+        let (domain, name) = (Some(self.0.0.clone()), self.0.1.clone());
+        let mut change = GroupChange::default();
+        match (self.1.clone(), adds) {
+            (Part::Everyone, _) => change.everyone = Some(adds),
+            (Part::Member(user), true) => change.add_members.push(user),
+            (Part::Member(user), false) => change.remove_members.push(user),
+            (Part::Room(room), true) => change.add_rooms.push(room),
+            (Part::Room(room), false) => change.remove_rooms.push(room),
+            (Part::Itself, true) => {}
+            (Part::Itself, false) => return Request::RemoveGroup { name, domain },
+        }
+        Request::SetGroup(Box::new(GroupChange {
+            name,
+            domain,
+            ..change
+        }))
+    }
+}
+
+impl Held {
+    pub(crate) fn has(&self, entry: &Entry) -> bool {
+        self.0.get(&entry.0).is_some_and(|held| match &entry.1 {
+            Part::Everyone => held.group.everyone,
+            Part::Member(user) => held
+                .members
+                .iter()
+                .any(|it| it.jid == *user && !it.automatic),
+            Part::Room(_) => self.room(entry).is_some(),
+            Part::Itself => true,
+        })
+    }
+
+    pub(crate) fn room(&self, Entry(key, part): &Entry) -> Option<&GroupRoom> {
+        let Part::Room(name) = part else { return None };
+        self.0
+            .get(key)?
+            .group
+            .rooms
+            .iter()
+            .find(|it| it.name == *name || it.jid == *name)
+    }
+
+    /// Whether an entry that the spec no longer has must be removed from the cluster.
+    pub(crate) fn must_remove<'a>(
+        &self,
+        entry: &Entry,
+        mut wanted: impl Iterator<Item = &'a Entry>,
+    ) -> bool {
+        let Some(GroupDetails { group, members }) =
+            self.0.get(&entry.0).filter(|_| self.has(entry))
+        else {
+            return false;
+        };
+        match &entry.1 {
+            Part::Everyone => true,
+            Part::Member(user) => members.iter().all(|it| it.jid != *user || !it.directory),
+            // The spec may have changed from the room's name to its address.
+            Part::Room(_) => wanted.all(|it| it.0 != entry.0 || self.room(it) != self.room(entry)),
+            Part::Itself => {
+                !group.everyone && group.rooms.is_empty() && members.iter().all(|it| it.automatic)
+            }
+        }
+    }
+
+    /// Says who lacks something because of a limit.
+    pub(crate) fn shortage(&self) -> Option<String> {
+        self.0.values().find_map(|GroupDetails { group, members }| {
+            let name = &group.name;
+            let is_short = group.left_out > 0 || members.iter().any(|it| !it.missing_rooms.is_empty());
+            is_short.then(|| format!(
+                "spec.groups[{name}]: the group or one of its rooms has no space for all users; see `kubectl xmpp group show`"
+            ))
+        })
+    }
+}
+
+impl Record {
+    pub(crate) fn forget(&mut self, entry: &Entry) {
+        self.removed.retain(|it| it != entry);
+        self.removed.extend(self.listed.take(entry));
+        self.removed
+            .drain(..self.removed.len().saturating_sub(REMOVED));
+    }
+
+    /// The cluster's state has gone back in time.
+    pub(crate) fn rewind(&mut self) {
+        self.listed.extend(self.removed.drain(..));
+    }
+}
