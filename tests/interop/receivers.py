@@ -35,6 +35,7 @@ class Receiver(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.status: int | None = 200
         self.missing: set[str] = set()
+        self.max_bytes = 1 << 20
         #: If set, it accepts only requests with a valid signature.
         self.verifier: Webhook | None = None
         self.posts: list[Post] = []
@@ -72,6 +73,8 @@ class Handler(BaseHTTPRequestHandler):
             self.server.verifier.verify(body, dict(self.headers))
 
         status = 404 if self.path in self.server.missing else self.server.status
+        if length > self.server.max_bytes:
+            status = 413
         self.server.posts.append(Post(self.path, dict(self.headers), body, status))
         if status is None:
             raise ConnectionAbortedError

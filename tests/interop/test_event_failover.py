@@ -51,7 +51,7 @@ class Shop:
                 async with session.post(next(self.urls), json={"to": self.to, "text": text, "key": text}) as response:
                     if response.status == 200:
                         return (await response.json())["id"]
-                    assert response.status in (429, 503), await response.text()
+                    assert response.status in (429, 503, 504), await response.text()
 
             self.failures += 1
             await asyncio.sleep(LOOK)

@@ -81,6 +81,15 @@ def test_an_event_has_its_text_only_as_long_as_the_archive(node: Node) -> None:
     assert [shop.status("read_events", after=it) for it in ("17", "f" * 28)] == [400, 400]
 
 
+def test_the_user_of_an_application_misses_nothing(node: Node) -> None:
+    bot = BackEnd.add(node, "bot", scopes=["send", "events"], events=["message.*"])
+    node.ask("send_message", {"from": ANN, "to": "bot", "text": "question"})
+    bot.ask("send_message", to=ANN, text="answer")
+
+    events = [(it["type"], it["data"]["text"], it["data"].get("users")) for it in bot.ask("read_events")["events"]]
+    assert events == [("message.created", "question", None), ("message.created", "answer", None), ("message.missed", "answer", [ANN])]
+
+
 def test_long_texts_shorten_a_page(node: Node) -> None:
     shop = poller(node, "long")
     for letter in "abcd":
@@ -168,12 +177,25 @@ def test_a_rejected_page_is_repeated_and_reported_until_it_is_skipped(node: Node
     assert not receiver.posts[-1].json()["gap"]
 
 
-async def test_a_back_end_for_event_sync_follows_a_conference(node: Node, receiver: Receiver) -> None:
+def test_a_page_that_is_too_large_for_the_receiver_is_split(node: Node, receiver: Receiver) -> None:
+    hook(node, "small", url=receiver.url)
+    node.printed("app set small --clear webhook")
+    for letter in "ab":
+        send(node, letter * 2000)
+
+    receiver.max_bytes = 6000
+    hook(node, "small", url=receiver.url)
+    wait_until(lambda: len(receiver.events()) == 2, "both are delivered")
+    assert [(it.status, len(it.json()["events"])) for it in receiver.posts] == [(413, 2), (413, 2), (200, 1), (200, 1)]
+
+
+async def test_a_back_end_for_event_sync_follows_a_conference(node: Node, receiver: Receiver, rooms: str) -> None:
     room, identity = f"call@{MUC}", {"id": "17", "name": "Ann & Co", "email": "ann@example.test"}
     receiver.missing = {"/api/events/room/created"}
 
     async with installation(node.cluster, login={"tokens": {"tokens": {"keys": {"key": SECRET}}}}):
         node.printed("app add meetings --events room.* --webhook-format event_sync --webhook", receiver.url)
+        node.ask("create_room", {"name": f"chat@{rooms}"})
         ann = await Party(node.cluster, token=token(context={"user": identity})).start()
         await ann.join(room, "ann")
         node.ask("destroy_room", {"name": room})

@@ -305,6 +305,10 @@ fn has_no_login(router: &Router, user: BareJid<'_>) -> bool {
 
 fn save(cx: &mut Effects<'_>, mut application: Application) {
     let name = application.name.clone();
+    if get(cx, &name).is_some_and(|it| it.domains != application.domains) {
+        events::change_domains(cx, &name);
+    }
+
     cx.change_state(THIS, |table| {
         table.version += 1;
         application.version = table.version;

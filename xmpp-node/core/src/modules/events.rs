@@ -29,8 +29,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::entry::{Archived, Entry, Kind, MessageInfo, OccupantInfo, RoomInfo, Subject};
-pub(super) use self::feed::put;
 pub use self::feed::{Feed, MAX_FEEDS, Settings};
+pub(super) use self::feed::{change_domains, put};
 pub use self::reader::{Batch, Reader};
 pub use self::webhook::{Command, Delivery, Format, Report, Webhook};
 use super::store::Owners;

@@ -81,6 +81,7 @@ impl Task {
 
     async fn deliver(&self) {
         let (mut failures, mut limit) = (0, MAX_EVENTS);
+        let mut ceiling = MAX_EVENTS;
         loop {
             let cursor = self.cursor();
             self.node.await_events(&self.application, cursor).await;
@@ -91,7 +92,12 @@ impl Task {
                 return;
             }
             if self.cursor() > cursor {
-                (failures, limit) = (0, MAX_EVENTS);
+                ceiling = MAX_EVENTS.min(ceiling + 1 + ceiling / 8);
+                (failures, limit) = (0, ceiling);
+            } else if failures > 0 {
+                // The page may be too large or take too long, or one of its events may be the cause.
+                ceiling = limit.div_ceil(2);
+                limit = ceiling;
             }
 
             match result {
@@ -105,7 +111,7 @@ impl Task {
         }
     }
 
-    /// Posts the next batch. It lowers `limit`, so that a retry has the same events and the same ID.
+    /// Posts the next batch. It lowers `limit`, so that a retry has no further events.
     /// A retry reads them again, because a text may have been retracted.
     async fn attempt(&self, limit: &mut u32) -> Result<(), String> {
         let cursor = Some(self.cursor());

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use xmpp_core::modules::events::{Entry, Kind, OccupantInfo, RoomInfo, Subject, feeds};
 use xmpp_core::modules::muc::RoomService;
 use xmpp_core::modules::store::{Failure, Query, RowId};
+use xmpp_core::modules::{applications, jitsi};
+use xmpp_core::router::Router;
 
 use super::receiver::Post;
 use crate::node::Node;
@@ -30,6 +32,10 @@ pub(super) async fn post(
     let (Subject::Room(room) | Subject::Occupant(room, _)) = &entry.subject else {
         return Ok(None);
     };
+    if !is_for_back_end(&node.streams.applied.router(), application, &entry.domain) {
+        return Ok(None);
+    }
+
     let service = node
         .streams
         .applied
@@ -62,6 +68,12 @@ pub(super) async fn post(
         path: Some(path),
         body: body.to_string(),
     }))
+}
+
+/// A back end for Jitsi expects no chat rooms, unless an administrator has named their domain.
+fn is_for_back_end(router: &Router, application: &str, domain: &str) -> bool {
+    jitsi::site(router).is_none_or(|it| it.conferences == domain)
+        || applications::get(router, application).is_some_and(|it| !it.domains.is_empty())
 }
 
 /// A breakout room has the names of its conference. Prosody calls a tenant's room `[tenant]room`.

@@ -45,6 +45,8 @@ pub struct Feed {
     pub delivery: Option<Delivery>,
     /// The day of the last event, and the bytes of that day.
     written: (u64, u64),
+    /// Whether the application may ever have lost a type or a domain.
+    was_narrowed: bool,
 }
 
 impl Feed {
@@ -68,11 +70,12 @@ impl Feed {
             self.last.time,
             self.last.tag,
             self.written.1,
+            self.was_narrowed.into(),
             self.delivery.as_ref().map_or(0, Delivery::checksum),
         ])
     }
 
-    fn wants(&self, kind: Kind) -> bool {
+    pub(super) fn wants(&self, kind: Kind) -> bool {
         let mut types = self.settings.iter().flat_map(|it| &it.types);
         types.any(|it| kind.matches(it))
     }
@@ -86,6 +89,14 @@ impl Feed {
         if let Some(delivery) = &mut self.delivery {
             delivery.oldest.get_or_insert(self.last.time);
         }
+    }
+
+    /// Notes a change of types or domains. It may revert a mistake, during which events were lost.
+    fn rescope(&mut self, now: u64, may_narrow: bool) {
+        if self.was_narrowed {
+            self.advance(now, 1);
+        }
+        self.was_narrowed |= may_narrow;
     }
 
     fn leap(&mut self, now: u64) {
@@ -116,6 +127,13 @@ pub(in crate::modules) fn put(
 
     let now = cx.now();
     change(cx, name, |feed| {
+        if let (Some(old), Some(new)) = (&feed.settings, &settings)
+            && old.types != new.types
+        {
+            let may_narrow = old.types.iter().any(|it| !new.types.contains(it));
+            feed.rescope(now, may_narrow);
+        }
+
         feed.settings = settings;
         feed.generation += 1;
         if feed.settings.is_none() {
@@ -127,6 +145,12 @@ pub(in crate::modules) fn put(
         }
     });
     Ok(())
+}
+
+/// An application gets other domains.
+pub(in crate::modules) fn change_domains(cx: &mut Effects<'_>, name: &str) {
+    let now = cx.now();
+    change(cx, name, |feed| feed.rescope(now, true));
 }
 
 /// Checks that a feed can be switched on, and creates it if necessary.

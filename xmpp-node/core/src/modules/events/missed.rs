@@ -145,10 +145,12 @@ fn addressees<'a>(router: &'a Router, message: Message<'a>) -> Vec<BareJid<'a>> 
         .collect()
 }
 
-/// `None` unless the user has an account that can be used.
+/// `None` unless the user has an account that a person can use.
 fn recipient(cx: &Effects<'_>, user: BareJid<'_>, message: Message<'_>) -> Option<Recipient> {
     let account = cx.account(user).filter(|it| !it.is_temporary())?;
-    if accounts::account(cx, user.as_str()).is_some_and(|it| it.disabled.is_some()) {
+    if accounts::account(cx, user.as_str()).is_some_and(|it| it.disabled.is_some())
+        || cx.holds(Fact::Unattended(user))
+    {
         return None;
     }
 

@@ -3,7 +3,7 @@
 //! There is a gap wherever a number is missing, whatever the cause. A batch ends before a gap, and
 //! the next one reports it, even if no event follows.
 
-use super::{Entry, Feed};
+use super::{Entry, Feed, feeds};
 use crate::module::Fact;
 use crate::modules::store::{Answer, Failure, Query, Row, RowId};
 use crate::router::Router;
@@ -79,11 +79,13 @@ impl<'a> Reader<'a> {
 
     /// The first batch among all rows up to `end`.
     fn batch(&self, router: &Router, rows: &[Row], end: RowId) -> Batch {
-        // The application may have lost a domain, or be a new one with the name of a removed one.
+        // The application may have lost a type or domain, or be a new one with an old name.
+        let feed = feeds(router).get(self.application);
         let visible = rows
             .iter()
             .filter(|row| Some(row.id) > self.after && row.id <= end)
             .filter_map(|row| Some((row.id, Entry::of_row(row)?)))
+            .filter(|(_, it)| feed.is_some_and(|feed| feed.wants(it.kind)))
             .filter(|(_, it)| router.holds(Fact::Manages(self.application, &it.domain)));
 
         let mut events: Vec<_> = visible.collect();

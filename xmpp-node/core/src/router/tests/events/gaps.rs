@@ -112,3 +112,20 @@ fn each_restore_and_recovery_is_a_gap_and_reuses_no_number() {
         assert!(shop.after.tag > seen.tag + 2);
     }
 }
+
+#[test]
+fn a_lost_type_or_domain_hides_its_events_and_its_return_is_a_gap() {
+    for (types, domains) in [("user.*", &[][..]), ("message.*", &["other.test"])] {
+        let (mut place, mut shop) = chat("message.*");
+        subscribe(&mut place.harness, "shop", "message.* room.*", &[]);
+        assert_eq!(shop.news(&mut place.harness), NOTHING);
+
+        write(&mut place, "bob", "hidden");
+        subscribe(&mut place.harness, "shop", types, domains);
+        assert_eq!(shop.news(&mut place.harness), ["gap"]);
+
+        write(&mut place, "bob", "unreported");
+        subscribe(&mut place.harness, "shop", "message.*", &[]);
+        assert_eq!(shop.news(&mut place.harness), ["gap"]);
+    }
+}
