@@ -55,6 +55,15 @@ def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed:
         pytest.fail(f"seed {seed}: {shorten(harness.binaries, failure, seconds=90)}", pytrace=False)
 
 
+def test_a_group_opens_its_room_only_to_its_present_members(harness: Harness) -> None:
+    steps = (
+        "affiliate board ann none command; set_group ann add; set_group bob add; rename ann cyd; connect cyd d1; back_up; "
+        "set_group cyd remove; restore; set_group bob remove; remove cyd; add cyd another"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 

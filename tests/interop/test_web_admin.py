@@ -220,6 +220,7 @@ async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: H
         ann = node.user("ann", PASSWORD)
         node.xmpp("room", "serve")
         node.xmpp("room", "create", "hall")
+        node.xmpp("group", "add", "Sales", "--member", "ann")
         node.xmpp("domain", "add", "other.test")
         secret = {"password": "x" * 9, "passphrase": "x" * 9, "again": "x" * 9}
         forms = {
@@ -230,6 +231,11 @@ async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: H
             },
             "/users/invite": {"name": "eve"},
             "/users/revoke": {"id": "0123456789ab"},
+            "/groups/add": {"name": "other"},
+            "/group/add": {"name": "Sales", "add_rooms": "hall"},
+            "/group/take": {"name": "Sales", "remove_members": ann},
+            "/group/everyone": {"name": "Sales", "everyone": "on"},
+            "/group/remove": {"name": "Sales"},
             "/rooms/add": {"name": "other"},
             "/room/settings": {"name": ROOM, "settings.max_occupants": "1", "settings.private_messages": "none"},
             "/room/affiliation": {"name": ROOM, "affiliations": ann, "affiliation": "owner"},
@@ -249,7 +255,8 @@ async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: H
             assert status == 403 and "read-only" in text, path
         log = (node.directory / "node.log").read_text()
         assert len(re.findall("admin request refused .*caller=web:admin.*Forbidden", log)) == len(forms)
-        for path in ("/users", f"/user?name={ann}", "/rooms", f"/room?name={ROOM}", "/domains", "/storage", "/backups"):
+        groups = "/groups", "/group?name=Sales"
+        for path in ("/users", f"/user?name={ann}", *groups, "/rooms", f"/room?name={ROOM}", "/domains", "/storage", "/backups"):
             status, _, text = ask(node.web, path, headers=mine)
             assert status == 200 and not any(f'="{it}' in text for it in forms if it != "/backups") and "passphrase" not in text, path
 
@@ -292,6 +299,7 @@ async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
         node.xmpp("room", "serve")
         call(node, "create_room", name="hall", settings={"title": "The hall", "description": MARKUP}, affiliations={ann: "owner"})
         call(node, "create_room", name=long, settings={"title": MARKUP, "members_only": True})
+        call(node, "set_group", name="Sales", add_members=["bob", long], add_rooms=["hall", long])
         await enter(node, ann, "desk", "Ann")
         await enter(node, f"{long}@{node.domain}", long, "&lt;img src=x&gt;")
         paths = {
@@ -300,6 +308,8 @@ async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
             "user-remove": f"/user/remove?name={long}",
             "user-unknown": "/user?name=annn",
             "invitations": "/users/invitations",
+            "groups": "/groups",
+            "group": "/group?name=Sales",
             "rooms": "/rooms",
             "room": "/room?name=hall",
             "room-settings": "/room/settings?name=hall",

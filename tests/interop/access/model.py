@@ -32,6 +32,7 @@ class Model:
         if self.state.directory == "ldap":
             model_directory.synchronise(self.state, self.entries)
         for name, account in self.state.accounts.items():
+            self.state.rooms["board"].follow_group(name, account.is_in_group)
             for devices in account.devices.values():
                 devices.rooms = {it for it in devices.rooms if self.state.rooms[it].may_stay(name)}
 
@@ -130,7 +131,7 @@ class Model:
             return REFUSED
 
         for room in state.rooms.values():
-            if own := room.affiliations.get(name):
+            if (own := room.affiliations.get(name)) and name not in room.by_group:
                 room.affiliate(new, own if own == "outcast" else max(own, room.affiliations.get(new, own), key=RANKS.index))
         for names in state.lists.values():
             if name in names:
@@ -242,6 +243,11 @@ class Model:
         require(name not in self._room(room).lists.get("owners", ()))
         require(name != EVERYBODY or affiliation not in ("admin", "owner"))
         self._room(room).affiliate(name, affiliation)
+
+    def set_group(self, name: str, change: str) -> None:
+        """Adds or removes a member of the group that has the board."""
+        board, account = self._room("board"), self._account(name)
+        board.has_group, account.is_in_group = True, change == "add"
 
     def toggle(self, room: str, setting: str, _by: str) -> None:
         self._room(room).settings ^= {setting}

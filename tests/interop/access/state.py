@@ -58,6 +58,7 @@ class Account:
     is_exempt: bool = False
     origin: Origin | None = None
     reset: str | None = None
+    is_in_group: bool = False
     devices: dict[str, Devices] = field(default_factory=dict)
 
     def end(self, parts: set[str]) -> None:
@@ -105,15 +106,28 @@ class Room:
     #: The `owners`, `senders` and `creators` of the service, if they are set.
     lists: dict[str, set[str]] = field(default_factory=dict)
     is_suspended: bool = False
+    has_group: bool = False
+    #: The members who are members only because of the group.
+    by_group: set[str] = field(default_factory=set)
 
     def permits(self, kind: str, name: str) -> bool:
         is_listed = bool({name, EVERYBODY} & self.lists.get(kind, {EVERYBODY}))
         return not self.is_suspended and (is_listed or name in self.lists.get("owners", ()))
 
     def affiliate(self, name: str, affiliation: str) -> None:
+        self.by_group.discard(name)
         self.affiliations[name] = affiliation
         if affiliation == "none":
             del self.affiliations[name]
+
+    def follow_group(self, name: str, is_in_group: bool) -> None:
+        is_for_announcements = self.settings & {"moderated", "members_only"} == {"moderated"}
+        is_due = is_in_group and self.has_group and not is_for_announcements
+        if name in self.by_group and not is_due:
+            self.affiliate(name, "none")
+        elif is_due and name not in self.affiliations and self.affiliation(name) in ("none", "member"):
+            self.affiliate(name, "member")
+            self.by_group.add(name)
 
     def affiliation(self, name: str) -> str:
         if name in self.lists.get("owners", ()):

@@ -215,6 +215,9 @@ class World(Deployment):
         else:
             self.host.set(f"<query xmlns='{MUC}#admin'><item jid='{address(name)}' affiliation='{affiliation}'/></query>", address(room))
 
+    def set_group(self, name: str, change: str) -> None:
+        self.ask("set_group", name="team", domain=TENANT, add_rooms=[address("board")], **{f"{change}_members": [name]})
+
     def toggle(self, room: str, setting: str, by: str) -> None:
         is_on = setting in self.model.state.rooms[room].settings
         password = "sesame" if is_on else ""

@@ -48,6 +48,8 @@ def test_the_printed_environment_has_the_plugin(folder: Path, printed: str) -> N
     select = re.search(r"^    (\S.*)", printed, re.MULTILINE)[1]
     output = run("sh", "-ec", f"{select}; command -v kubectl-xmpp; kubectl xmpp user list")
     assert output.startswith(f"{folder}/") and "juliet" in output
+    group = run("sh", "-ec", f"{select}; kubectl xmpp group show Everyone")
+    assert "juliet@" in group and "general@" in group
 
 
 @pytest.mark.usefixtures("printed")

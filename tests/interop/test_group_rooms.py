@@ -1,0 +1,126 @@
+"""Groups and private rooms on one node: by the command line, on the web pages, and from a directory."""
+
+from pathlib import Path
+
+import pytest
+from playwright.async_api import expect
+
+from admin_api import PASSWORD
+from directories import BASE, SEARCHER, SECRET, Slapd, group, online, person, roster
+from harness import Authority, Harness, Node, Stream, eventually
+from test_web_admin import MARKUP, faulty, follow, reported, send, site
+from web import DESK, LOOPBACK_ONLY, browser
+
+
+async def bookmarks(stream: Stream) -> list[str]:
+    stream.send("<iq type='get' id='rooms'><query xmlns='jabber:iq:private'><storage xmlns='storage:bookmarks'/></query></iq>")
+    while (answer := await stream.next()).get("id") != "rooms":
+        pass
+    return [it.get("jid").split("@")[0] for it in answer.iterfind(".//{*}conference[@autojoin='true']")]
+
+
+def members(node: Node, room: str) -> list[str]:
+    return [it["jid"].split("@")[0] for it in node.xmpp("room", "show", room)["affiliations"]]
+
+
+async def test_commands_give_and_take_contacts_and_rooms(harness: Harness) -> None:
+    async with harness.node() as node:
+        ann, bob = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
+        node.printed("room serve")
+        node.printed(f"room add board --private --member {ann}")
+        node.printed("room add sales --private")
+        node.printed("group add Sales --room sales --member ann --member bob")
+        settings = node.xmpp("room", "show", "board")["settings"]
+        assert [settings[it] for it in ("members_only", "public", "non_anonymous")] == [True, False, True]
+
+        stream = await Stream.user(node, ann, PASSWORD)
+        assert (await roster(stream), await bookmarks(stream)) == ({"bob": (None, ["Sales"])}, ["board", "sales"])
+
+        before = node.xmpp("group", "list")
+        for line, fault in {
+            "group add Sales": "already exists",
+            "group set Sale --add-member ann": "mean Sales",
+            "group set Sales --add-room board --add-member annn": "there is no user annn",
+            "group set Sales --remove-member ann --add-room bord": "there is no room bord",
+            "group remove Sales": "--yes",
+            "user invite --group New --room bord": "there is no room bord",
+            f"room set sales --unaffiliate {bob}": "because of a group",
+        }.items():
+            with pytest.raises(ValueError, match=fault):
+                node.printed(line)
+        assert node.xmpp("group", "list") == before
+
+        assert "Sails has no members" in node.printed("user invite --display-name Cat --group Sails --room board")
+        (invitation,) = node.xmpp("user", "invitation", "list")["invitations"]
+        assert [invitation[it] for it in ("display_name", "groups", "rooms")] == ["Cat", ["Sails"], [f"board@conference.{node.domain}"]]
+
+        assert bob in node.printed("group remove Sales --yes")
+        assert (await roster(stream), await bookmarks(stream), members(node, "sales")) == ({}, ["board"], [])
+
+
+@pytest.mark.judge("Chromium")
+async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        ann, _ = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
+        node.printed("room serve")
+        at = await visit(site(node), DESK, scripts=False)
+        page = await at.log_in()
+        await at.to("/rooms/add")
+        await page.get_by_label("Private").check()
+        await send(page, "Create the room", {"Name or address": "sales"})
+        await reported(page, "The room was created.")
+        room = node.xmpp("room", "show", "sales")
+        assert room["bookmark"] and room["settings"]["non_anonymous"]
+
+        await follow(page, "Groups")
+        await follow(page, "Create a group")
+        await send(page, "Create the group", {"Name": MARKUP, "Members": "ann\nbob", "Rooms": "sale"})
+        await faulty(page, "Rooms", "no room sale")
+        await at.shot("group-add-fault")
+        await send(page, "Create the group", {"Rooms": "sales"})
+        await reported(page, "The group was saved.")
+        await at.shot("group")
+        await follow(page, f"Remove {ann}")
+        await send(page, "Remove")
+        await expect(page.locator("#members tbody tr")).to_have_count(1)
+        assert members(node, "sales") == ["bob"]
+
+        await follow(page, "Change who is included")
+        await page.get_by_label("Include all users").check()
+        await send(page, "Save")
+        await expect(page.locator("#members tbody tr")).to_have_count(2)
+
+        await follow(page, "Invite a new user")
+        await send(page, "Create the link", {"Name or address": "cat", "Display name": "Cat"})
+        await follow(page, "All invitations")
+        await expect(page.locator("main")).to_contain_text(f"Groups: {MARKUP}")
+
+
+@pytest.mark.judge("OpenLDAP")
+async def test_the_rooms_of_a_group_follow_the_directory(harness: Harness, tmp_path: Path, free_ports: int) -> None:
+    authority = Authority(tmp_path, "directory")
+    people = person("ann") + person("bob") + person("cat", "displayName: Cat C\n")
+    (secret := tmp_path / "secret").write_text(SECRET)
+    slapd = Slapd(tmp_path / "slapd", free_ports + 10, authority, people + group("team-a", "member", "ann", "bob"))
+    try:
+        async with harness.node() as node:
+            for line in "room serve", "room add team --private", "group add team-a --room team", "group add All --everyone":
+                node.printed(line)
+            node.printed(
+                f"domain set {node.domain} --ldap-url {slapd.url} --ldap-base {BASE} --ldap-bind-dn {SEARCHER} "
+                "--shared-groups cn=team-* --ldap-sync-seconds 1 --passwords=false",
+                *("--ldap-bind-password-file", secret, "--directory-ca-file", authority.certificate),
+            )
+            await eventually(lambda: members(node, "team") == ["ann", "bob"], "the team has its room")
+
+            await online(node, "cat")
+            ann = await online(node, "ann")
+            assert ((await roster(ann))["cat"], await bookmarks(ann)) == (("Cat C", ["All"]), ["team"])
+            with pytest.raises(ValueError, match="the directory sets the groups"):
+                node.printed("group set team-a --add-member cat")
+
+            slapd.member("delete", "ann", "team-a")
+            await eventually(lambda: members(node, "team") == ["bob"], "Ann loses the room")
+            assert (set(await roster(ann)), await bookmarks(ann)) == ({"bob", "cat"}, [])
+    finally:
+        slapd.kill()
