@@ -35,6 +35,11 @@ pub(super) fn command(site: &Site<'_>) -> Result<Command> {
         ),
         (None, false) => ("", String::new()),
     };
+    if !storage.is_empty() {
+        // Without the driver, Prosody starts, and leaves requests unanswered.
+        lua(dir, "require('DBI'); require('dbd.sqlite3')")
+            .context("Prosody cannot use SQLite; install lua-dbi-sqlite3")?;
+    }
     let (offline, room_modules) = match site.company {
         Some(_) => ("", r#"modules_enabled = { "muc_mam" }"#),
         None => (r#", "offline""#, ""),
@@ -156,13 +161,17 @@ fn roster_file(items: &str) -> String {
 pub(super) fn use_write_ahead_log(dir: &Path) -> Result<()> {
     let script = "local db = assert(require('DBI').Connect('SQLite3', 'prosody.sqlite')); db:autocommit(true); \
         local set = assert(db:prepare('PRAGMA journal_mode = WAL')); assert(set:execute()); assert(set:fetch()[1] == 'wal')";
+    lua(dir, script).context("the archive of Prosody")
+}
+
+fn lua(dir: &Path, script: &str) -> Result<()> {
     let ran = Command::new("lua5.4")
         .args(["-e", script])
         .current_dir(dir)
         .output();
     let ran = ran.context("lua5.4 is not installed")?;
     let said = String::from_utf8_lossy(&ran.stderr);
-    ensure!(ran.status.success(), "the archive of Prosody: {said}");
+    ensure!(ran.status.success(), "{said}");
     Ok(())
 }
 
