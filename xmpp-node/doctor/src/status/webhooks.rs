@@ -12,10 +12,35 @@ use crate::steps::plugin;
 
 /// After this wait, the oldest event expires within a day.
 const NEARLY_EXPIRED_SECONDS: u64 = 6 * 86_400;
+/// How long a gap is reported.
+const GAP_SHOWN_MS: u64 = 86_400_000;
 
 pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     let all = status.webhooks.iter();
-    all.filter_map(|it| finding(it, now)).collect()
+    all.flat_map(|it| [finding(it, now), recent_gap(it, now)])
+        .flatten()
+        .collect()
+}
+
+/// A receiver in the format `event_sync` is not told of a gap, so only the administrator can act.
+fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
+    let is_recent = |it: &Timestamp| now.unix_ms().saturating_sub(it.unix_ms()) < GAP_SHOWN_MS;
+    let (name, time) = (&webhook.application, webhook.last_gap.filter(is_recent)?);
+
+    let what = "the receiver of the webhook has not got some events".to_owned();
+    let seen = format!(
+        "events were last lost, skipped or declined at {}",
+        time.shown()
+    );
+    let fix = Fix::new(
+        "if the leader's log has \"declined an event\", check the path of the webhook's URL",
+    )
+    .below("to repeat all stored events, run ")
+    .and(plugin(&format!("app seek {name} --after start")));
+
+    let subject = format!("application {name}");
+    let finding = Finding::new(Code::WebhookGap, Severity::Warning, subject, what);
+    Some(finding.all_seen([seen]).mended_by(fix))
 }
 
 fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
@@ -76,6 +101,17 @@ mod tests {
     use xmpp_node_api::admin::WebhookFailure;
 
     use super::*;
+
+    #[test]
+    fn a_gap_is_reported_for_a_day() {
+        let webhook = WebhookStatus {
+            last_gap: Some(Timestamp::from_unix_ms(0)),
+            ..WebhookStatus::default()
+        };
+
+        let is_found = |now| recent_gap(&webhook, Timestamp::from_unix_ms(now)).is_some();
+        assert_eq!([1, GAP_SHOWN_MS].map(is_found), [true, false]);
+    }
 
     #[test]
     fn the_severity_rises_with_the_age_of_the_oldest_event() {
