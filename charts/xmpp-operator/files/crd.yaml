@@ -49,6 +49,191 @@ spec:
           spec:
             description: A highly available XMPP cluster for chat, Jitsi Meet and Call Bridges.
             properties:
+              applications:
+                description: |-
+                  The back ends that use the HTTP API or receive events, at most 256. The operator writes the
+                  URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends its
+                  access at once, and keeps its Secret for the grace period. Changes do not restart pods.
+                items:
+                  description: A back end that uses the HTTP API or receives events.
+                  properties:
+                    domains:
+                      description: |-
+                        The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain`
+                        and its room services.
+                      items:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
+                    events:
+                      description: |-
+                        The types of events to record, such as `message.missed`, `room.*` or `*`. At most 8
+                        applications can have events.
+                      items:
+                        maxLength: 40
+                        minLength: 1
+                        type: string
+                      maxItems: 20
+                      type: array
+                    name:
+                      description: |-
+                        Name of the application. It can have up to 40 characters and may contain only `a-z`, `0-9`
+                        and `-`.
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                      type: string
+                    postTo:
+                      description: |-
+                        Gives the application an incoming hook in Slack's format, which posts to this room or user.
+                        A name without `@` is a room. Requires `clients.webSocket` or `chat`.
+                      maxLength: 1023
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    requestsPerSecond:
+                      description: The rate limit on each member. Default 100.
+                      format: int32
+                      maximum: 100000.0
+                      minimum: 1.0
+                      nullable: true
+                      type: integer
+                    scopes:
+                      description: |-
+                        The requests that the application may make. `users` includes setting passwords, and so taking
+                        accounts over. Requires `clients.webSocket` or `chat`.
+                      items:
+                        description: A group of requests that an application may make.
+                        enum:
+                        - users
+                        - rooms
+                        - send
+                        - send_as
+                        - history
+                        - events
+                        type: string
+                      maxItems: 6
+                      type: array
+                    user:
+                      description: |-
+                        The user as whom it sends messages. Default: a user without a password that has the name of
+                        the application.
+                      maxLength: 1023
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    webhook:
+                      description: >-
+                        The receiver of the events. Without one, the application needs the scope
+                        `events` to read them.
+                      nullable: true
+                      properties:
+                        authorizationRef:
+                          description: A Secret with the value of the header `Authorization`, such as `Bearer <token>`.
+                          nullable: true
+                          properties:
+                            key:
+                              description: >-
+                                Key in the Secret. The value stored under this key must be 1 to 1024 bytes
+                                long. Default `secret`.
+                              maxLength: 253
+                              minLength: 1
+                              nullable: true
+                              pattern: ^[-._a-zA-Z0-9]+$
+                              type: string
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        ca:
+                          description: "The CA of the receiver's certificate. Default: the public CAs."
+                          nullable: true
+                          properties:
+                            configMapRef:
+                              description: The ConfigMap that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: >-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Default `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretRef:
+                              description: The Secret that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: >-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Default `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                          type: object
+                          x-kubernetes-validations:
+                          - message: a CA must have exactly one of secretRef and configMapRef
+                            rule: has(self.secretRef) != has(self.configMapRef)
+                        format:
+                          description: The format of a webhook's requests.
+                          enum:
+                          - standard
+                          - event_sync
+                          nullable: true
+                          type: string
+                        url:
+                          description: |-
+                            The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and for
+                            a host such as `<service>.<namespace>.svc`, the pods of that namespace.
+                          maxLength: 2048
+                          pattern: ^https?://[^/?#@ ]+([/?#][^ ]*)?$
+                          type: string
+                      required:
+                      - url
+                      type: object
+                  required:
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: "an application with postTo cannot have scopes, because its token is part of a URL: add a second application"
+                    rule: "!has(self.postTo) || !has(self.scopes) || size(self.scopes) == 0"
+                  - message: "a webhook needs events: list their types, such as message.missed"
+                    rule: "!has(self.webhook) || (has(self.events) && size(self.events) > 0)"
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               backup:
                 description: Scheduled backups. Disabled by default.
                 nullable: true
@@ -381,6 +566,11 @@ spec:
                 items:
                   description: A bridge that may connect.
                   properties:
+                    gateway:
+                      description: |-
+                        Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any user has at its
+                        domain (XEP-0356), as slidge does. Default false.
+                      type: boolean
                     limits:
                       description: Limits for this bridge. The cluster-wide limits also apply.
                       nullable: true
@@ -497,6 +687,12 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  organization:
+                    description: "The name that invitations and the web client show. Requires cluster level 7. Default: the domain."
+                    maxLength: 100
+                    minLength: 1
+                    nullable: true
+                    type: string
                   passwordChange:
                     description: Users may change their own passwords (XEP-0077). Default true.
                     nullable: true
@@ -764,6 +960,12 @@ spec:
                       rule: "!has(self.s3) || has(self.s3.credentialsRef)"
                     - message: "upload.s3 cannot have env: that field applies only to backup Jobs"
                       rule: "!has(self.s3) || !has(self.s3.env)"
+                  webClient:
+                    description: |-
+                      Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser. The members' image
+                      must contain it. Requires cluster level 7. Default false.
+                    nullable: true
+                    type: boolean
                 type: object
               clients:
                 description: Settings for XMPP client connections. By default, only bridges can connect.
@@ -1109,6 +1311,15 @@ spec:
                           Enables WebSocket (`/xmpp-websocket`) and BOSH (`/http-bind`) connections over
                           TLS.
                         type: boolean
+                      exposeApi:
+                        description: |-
+                          The part of the HTTP API that the Ingress or HTTPRoute forwards: the incoming `Hooks`, or `All`.
+                          Default: none.
+                        enum:
+                        - Hooks
+                        - All
+                        nullable: true
+                        type: string
                       httpRoute:
                         description: >-
                           Creates a Gateway API HTTPRoute and a BackendTLSPolicy for the WebSocket and
@@ -2178,6 +2389,72 @@ spec:
                 x-kubernetes-validations:
                 - message: "allow needs a mode: set mode to List to federate only with these domains"
                   rule: "!has(self.allow) || has(self.mode)"
+              groups:
+                description: |-
+                  Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an entry ends what it has
+                  granted, and erases no user, room or message.
+                items:
+                  description: A group, whose members have each other as contacts and share its rooms.
+                  properties:
+                    domain:
+                      description: "The domain of its members. Default: `spec.domain`."
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                      type: string
+                    everyone:
+                      description: >-
+                        Includes all present and future users of the domain, up to 1000. A domain can
+                        have one such group.
+                      type: boolean
+                    members:
+                      description: >-
+                        Up to 100 users, by name or address, in lower case. Members who were added in
+                        another way stay.
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        pattern: ^[^A-Z\s/@]+(@[a-z0-9.-]+)?$
+                        type: string
+                      maxItems: 100
+                      type: array
+                    name:
+                      description: >-
+                        The name that apps show in the contact list. To give rooms to a group of a
+                        directory, use that group's name.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    rooms:
+                      description: Up to 16 rooms that members can enter, and that their apps join automatically.
+                      items:
+                        description: >-
+                          A room of a group. If it does not exist, the operator creates a private room.
+                          The operator never destroys it.
+                        properties:
+                          name:
+                            description: The name in the default room service, or the address, in lower case.
+                            maxLength: 255
+                            minLength: 1
+                            pattern: ^[^A-Z\s/@]+(@[a-z0-9.-]+)?$
+                            type: string
+                          title:
+                            description: The title that apps show. If it is omitted, the room keeps its title.
+                            maxLength: 255
+                            minLength: 1
+                            nullable: true
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      maxItems: 16
+                      type: array
+                  required:
+                  - name
+                  type: object
+                maxItems: 32
+                type: array
               hibernated:
                 description: |-
                   Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
