@@ -15,6 +15,7 @@ from conftest import binaries
 from harness import Cluster
 from test_invitations import Site
 from test_web_admin import send
+from waiting import eventually
 from web import LOOPBACK_ONLY, PHONE, ask, browser
 
 PASSWORD = "only-known-to-me"
@@ -114,19 +115,25 @@ async def test_an_invitation_leads_to_an_app_and_to_the_limited_ca(site: Site) -
 
 
 @pytest.mark.judge("Converse.js")
-async def test_no_file_runs_as_a_script_and_logging_out_forgets_the_key(site: Site) -> None:
+async def test_no_file_runs_as_a_script_a_room_returns_and_logging_out_forgets_the_key(site: Site) -> None:
     (site.directory / "client").symlink_to(foreign.web_client())
     site.do(1, "chat", "set", "--with", "web-client")
     site.do(1, "user", "add", "ann", given=PASSWORD)
-    site.do(1, "room", "add", "notes", "--private", "--member", "ann@example.test")
+    site.do(1, "room", "add", "notes", "--private")
+    site.do(1, "group", "add", "Everyone", "--everyone", "--room", "notes")
 
     async with browser(site, OWN_NODE_ONLY) as visit:
         ann = await visit("https://{}:{}".format(*site.at(1, 5443)))
+        sent: list[str] = []
+        ann.page.on("websocket", lambda socket: socket.on("framesent", lambda frame: sent.append(frame)))
         page = await ann.to("/")
         await page.locator("input[name=jid]").fill("ann")
         await page.locator("input[name=password]").fill(PASSWORD)
         await ann.shot("client-login")
         await page.get_by_role("button", name="Log in").click()
+
+        # The client rewrites the bookmark after it has entered. That must not overlap with the removal below.
+        await eventually(lambda: any("<nick>ann</nick>" in it for it in sent), "the bookmark is saved", within=90)
 
         file = {"name": "a.js", "mimeType": "text/javascript", "buffer": b"window.ran = true"}
         await page.locator("input.fileupload").set_input_files(file)
@@ -135,6 +142,12 @@ async def test_no_file_runs_as_a_script_and_logging_out_forgets_the_key(site: Si
 
         opened = [await page.evaluate(OPEN_DECRYPTED, it) for it in ("text/html", "image/svg+xml", "image/png")]
         assert opened == ["application/octet-stream", "application/octet-stream", "image/png"]
+
+        room = page.locator("converse-muc")
+        site.do(1, "group", "set", "Everyone", "--remove-room", "notes")
+        await expect(room).to_contain_text("You have been removed")
+        site.do(1, "group", "set", "Everyone", "--add-room", "notes")
+        await expect(room.locator("textarea.chat-textarea")).to_be_visible()
 
         assert await page.evaluate(HAS_LOGIN_KEY)
         await page.locator("a.show-profile").first.click()

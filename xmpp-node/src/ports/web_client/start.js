@@ -34,10 +34,41 @@ function mergeOccupants({ occupants }) {
   });
 }
 
+// Converse.js asks for changes of bookmarks in one format but reads another, stops listening when
+// it reconnects, and stays out of a room that has removed the user when the bookmark returns.
+function followBookmarks({ api, state }) {
+  const { BOOKMARKS2 } = converse.env.Strophe.NS;
+
+  function listen(handle) {
+    const handler = (push) => {
+      handle(push);
+      return true;
+    };
+    const account = state.session.get("bare_jid");
+    api.connection.get().addHandler(handler, BOOKMARKS2, "message", "headline", null, account);
+  }
+
+  function rejoin(push) {
+    for (const bookmark of push.querySelectorAll("[autojoin='true'], [autojoin='1']")) {
+      const room = state.chatboxes.get(bookmark.parentElement.getAttribute("id"));
+      const isOutside = room?.session?.get("connection_status") === converse.ROOMSTATUS.DISCONNECTED;
+      if (isOutside && room.session.get("disconnection_message")) room.rejoin();
+    }
+  }
+
+  api.listen.on("addClientFeatures", () => api.disco.own.features.add(`${BOOKMARKS2}+notify`));
+  api.listen.on("connected", () => listen(rejoin));
+  api.listen.on("reconnected", () => {
+    listen(rejoin);
+    listen((push) => state.bookmarks?.setBookmarksFromStanza(push));
+  });
+}
+
 converse.plugins.add("cluster", {
   initialize() {
     const { api, state } = this._converse;
     api.listen.on("chatRoomInitialized", mergeOccupants);
+    followBookmarks(this._converse);
 
     // The footer of the login form loads pictures from another host.
     api.elements.define("converse-footer", class extends HTMLElement {});
@@ -74,6 +105,9 @@ converse.initialize({
   muc_nickname_from_jid: true,
   show_self_in_roster: false,
   loglevel: "warn",
+
+  // Seconds of silence before a ping. A node that does not answer within 10 s more counts as lost.
+  ping_interval: 20,
 
   // By default, each of these contacts other hosts.
   discover_connection_methods: false,
