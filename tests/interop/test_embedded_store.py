@@ -352,6 +352,7 @@ async def test_stores_that_are_all_lost_go_on_when_the_administrator_says_so(clu
     session = await phone.enable()
     for _ in range(3):
         ask(phone)
+        await phone.fence(phone.jid, DOMAIN)
     for within in 15, 5, 5:
         assert (await phone.next(within)).find(".//{*}resource-constraint") is not None
     # A query that waits is answered by the node at which its session is resumed.

@@ -124,6 +124,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             (end, known) = begun();
         }
         let asked = Instant::now();
+        let has_time = asked < end;
         let [mut own, mut turn] = account.query_turn().await;
         end += asked.elapsed();
         let until = end;
@@ -141,6 +142,11 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             }
         };
         let is_answered = answer != Err(Failure::Unavailable);
+        if has_time && !is_answered {
+            // Lookups that began during this wait have also waited.
+            (_, known) = begun();
+        }
+
         let command = store.command_for(&account, (session, number), answer);
         let command = router::Command::from(command).encode();
         let permit = share.take(command.len()).await;
