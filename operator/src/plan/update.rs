@@ -304,6 +304,7 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
         browsers.remove("ingress");
         browsers.remove("httpRoute");
         browsers.remove("appProtocol");
+        browsers.remove("exposeApi");
     }
     spec
 }
@@ -344,6 +345,8 @@ const NOT_OF_PODS: &[&str] = &[
     "chat",
     "domains",
     "roomServices",
+    "groups",
+    "applications",
     "federation",
     "erasureGracePeriodSeconds",
 ];
