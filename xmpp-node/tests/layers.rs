@@ -27,7 +27,10 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     ("connection", ""),
     ("federation", ""),
-    ("ports", "proxies upload bosh websocket http listener"),
+    (
+        "ports",
+        "proxies upload web_client bosh websocket http listener",
+    ),
     ("node", ""),
     ("admin", ""),
     ("web", ""),

@@ -42,6 +42,8 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/src/node/acme/",
     "xmpp-node/src/replication/consensus/joining.rs",
     "xmpp-node/src/security/tls/invitation/",
+    // These commands are for the computer of an invited person.
+    "xmpp-node/src/ports/http/invitation/authority.rs",
     // These name commands, files or released JSON keys as such, not as the steps of a fix.
     "xmpp-node/cli/src/data/wording.rs",
     "xmpp-node/cli/src/guess.rs",

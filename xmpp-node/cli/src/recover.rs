@@ -1,5 +1,6 @@
 //! `xmpp cluster recover`: goes on with one member after a majority was lost for good.
 
+use xmpp_doctor::fix::Platform;
 use xmpp_node_api::admin::{Request, Survivors, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::text::loss;
@@ -43,7 +44,7 @@ pub(super) async fn recover(
     }
     let response = client.call(&Request::Recover {}).await?;
     let id = begun(client).await?;
-    let add_host = xmpp_doctor::setup::add_host(&client.status().await?);
+    let add_host = xmpp_doctor::setup::add_host(&client.status().await?).on(&Platform::Hosts);
     Answer::of(output, &response, || {
         let gap = match survivors.store_lacks {
             0 => String::new(),

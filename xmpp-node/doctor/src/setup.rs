@@ -132,22 +132,22 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
 
 /// How a new host joins the cluster of this member. Only the cluster's own CA can invite one.
 #[must_use]
-pub fn add_host(status: &NodeStatus) -> String {
+pub fn add_host(status: &NodeStatus) -> Fix {
     // Members of every release report this file, which `xmpp init` and `xmpp join` write.
-    match status
-        .peer_certificate
-        .certificate_file
-        .ends_with("internal-node.crt")
-    {
-        true => format!(
-            "run `xmpp invite` on {}, and the printed `xmpp join` command on each new host",
-            status.name
-        ),
-        false => format!(
-            "configure and start each new node like {}, then run `xmpp cluster join {}` on it",
-            status.name, status.address
-        ),
-    }
+    let file = &status.peer_certificate.certificate_file;
+    Fix::either(
+        match file.ends_with("internal-node.crt") {
+            true => format!(
+                "run `xmpp invite` on {}, and the printed `xmpp join` command on each new host",
+                status.name
+            ),
+            false => format!(
+                "configure and start each new node like {}, then run `xmpp cluster join {}` on it",
+                status.name, status.address
+            ),
+        },
+        "set spec.replicas of XmppCluster <cluster> to 3, 5 or 7",
+    )
 }
 
 fn certificate(status: &NodeStatus) -> Option<Gap> {
@@ -192,10 +192,7 @@ fn relay(status: &NodeStatus) -> Option<Gap> {
 fn members(status: &NodeStatus) -> Option<Gap> {
     (status.peers.len() < 2).then(|| Gap {
         effect: "the service stops if one member fails".to_owned(),
-        fix: Fix::either(
-            add_host(status),
-            "set spec.replicas of XmppCluster <cluster> to 3",
-        ),
+        fix: add_host(status),
     })
 }
 

@@ -385,10 +385,9 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
                 "{}: a quorum requires {} votes",
                 status.name, status.votes_needed
             ))
-            .mended_by(Fix::either(
-                format!("add nodes until there are 3, 5 or 7: {}", add_host(status)),
-                "set spec.replicas of XmppCluster <cluster> to 3, 5 or 7",
-            )),
+            .mended_by(
+                Fix::either("add nodes until there are 3, 5 or 7: ", "").and(add_host(status)),
+            ),
     )
 }
 
