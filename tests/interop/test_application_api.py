@@ -102,6 +102,8 @@ def test_a_removed_user_can_be_restored_with_the_roster_for_a_week(shop: BackEnd
     shop.ask("remove_user", name="ann")
     (erasure,) = call(shop.node, "list_erasures")
     assert (datetime.fromisoformat(erasure["due"]) - datetime.fromisoformat(erasure["since"])).days == 7
+    status, refusal = shop.exchange("put_user", name="ann", password=PASSWORD, replace=True)
+    assert status == 409 and "enable_user" in refusal["fix"]
 
     shop.ask("enable_user", name="ann")
     assert call(shop.node, "list_erasures") == []
@@ -116,7 +118,9 @@ def test_history_has_whole_texts_in_pages_in_both_directions(shop: BackEnd, kind
         owner = "bot"
     else:
         owner = f"{kind}@conference.{DOMAIN}"
-        shop.ask("create_room", name=owner, settings={"archived": kind == "archived"})
+        shop.ask("create_room", name=owner)
+        # Without an archive, a room still has its recent history in memory.
+        call(shop.node, "set_chat", archive=kind == "archived")
     for number in range(7):
         shop.ask("send_message", to=owner, text=str(number) * 600)
 
@@ -142,6 +146,7 @@ async def test_a_provisioned_user_gets_messages_from_before_the_first_login(shop
         settings = {"url": hook.url, "secret": SECRET, "ca": authority.certificate.read_text()}
         call(shop.node, "put_domain", domain={"name": domain, "directory": {"hook": settings}})
         site = BackEnd.add(shop.node, "site", scopes=["users", "send"], domains=[domain])
+        assert "provision_user" in site.exchange("put_user", name="ann", password=PASSWORD)[1]["fix"]
 
         # The provisioned ID, the hook's, and whether the person gets the account.
         for name, given, reported, is_owner in ("ann", "1", 1, True), ("bob", None, 2, True), ("cyd", "3", 4, False):
@@ -158,3 +163,21 @@ async def test_a_provisioned_user_gets_messages_from_before_the_first_login(shop
 
         assert site.exchange("provision_user", name="ann", user_id="9")[1]["code"] == "user_exists"
         assert site.exchange("provision_user", name="anna", user_id="1")[1]["code"] == "conflict"
+
+
+def test_removing_a_domain_names_the_applications_that_end_with_it(shop: BackEnd) -> None:
+    node = shop.node
+    call(node, "put_domain", domain={"name": "gone.test", "passwords": True})
+    tenant = BackEnd.add(node, "tenant", scopes=["users"], domains=["gone.test"])
+
+    done = node.run(node.binaries / "xmpp", "--socket", node.socket, "domain", "remove", "gone.test", "--users", "--yes")
+    assert "application tenant" in done.stderr and "shop" not in done.stderr
+    assert tenant.status("find_users") == 401
+
+
+@pytest.mark.slow
+def test_a_node_without_a_quorum_answers_that_the_caller_should_retry(cluster: Cluster, shop: BackEnd) -> None:
+    with cluster.nodes[1].frozen(), cluster.nodes[2].frozen():
+        assert shop.status("send_message", to="shop", text="Hello") in (503, 504)
+        assert shop.status("find_users") == shop.status("send_message", to="shop", text="Hello") == 503
+    cluster.settled()

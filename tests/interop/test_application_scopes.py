@@ -132,3 +132,12 @@ def test_a_field_cannot_borrow_another_scope_or_application(shop: BackEnd) -> No
     assert modest.status("send_message", to="bob", text="Hello", **{"from": "ann"}) == 403
     assert modest.status("read_events", application="shop") == 403
     assert modest.status("show_user", name=ANN) == modest.status("send_message", to=HALL, text="Hello") == 403
+
+
+def test_only_an_administrator_can_end_or_take_over_the_user_of_an_application(shop: BackEnd) -> None:
+    BackEnd.add(shop.node, "alerts", post_to=HALL, domains=[OWN])
+
+    for request in "remove_user", "disable_user", "enable_user", "lock_out_user", "reset_password":
+        assert shop.status(request, name="Alerts") == 403, request
+    assert shop.status("put_user", name="alerts", password=PASSWORD, replace=True) == 403
+    assert call(shop.node, "show_user", name=f"alerts@{OWN}")["roles"] == ["sender of application alerts"]

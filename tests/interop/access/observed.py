@@ -115,9 +115,8 @@ def _of_tokens_and_links(world: World) -> Iterator[str]:
 
 def _of_applications(world: World) -> Iterator[str]:
     for token, back_end in world.back_ends.items():
-        if back_end.status("find_messages", owner=HOST) != 403:
-            continue
-        yield f"{token} is valid"
+        with closing(world.web.connect(back_end.url)[0]) as connection:
+            yield from _of_token(connection, token, back_end.token)
 
 
 def _of_token(connection: HTTPConnection, token: str, secret: str) -> Iterator[str]:

@@ -142,7 +142,7 @@ impl Node {
             ListRooms {} => self.list_rooms().await,
             FindRooms(search) => self.find_rooms(&search, caller).await,
             ShowStorage {} => self.storage().await?,
-            ShowRoom { name } => self.show_room(&name)?,
+            ShowRoom { name } => self.show_room(&name, caller)?,
             CreateRoom { name, settings, affiliations, bookmark } => self.put_room(&name, true, &settings, &affiliations, bookmark).await?,
             SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,

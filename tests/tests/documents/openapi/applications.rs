@@ -16,13 +16,16 @@ fn document() -> Result<Value> {
         .into_iter()
         .filter(|it| !Request::scopes(it).is_empty())
     {
-        let post = operation(name, &admin["paths"][format!("/v1/{name}")]["post"])?;
+        let post = operation(name, &admin)?;
         paths[format!("{API_PATH}{name}")] = json!({ "post": post });
     }
 
     let (mut schemas, responses) = (Map::new(), &admin["components"]["responses"]);
     for part in [&paths, responses] {
         copy_schemas(part, &admin["components"]["schemas"], &mut schemas);
+    }
+    for (name, schema) in &mut schemas {
+        simplify_enum(name, schema);
     }
 
     let mut document = json!({
@@ -46,8 +49,8 @@ fn document() -> Result<Value> {
     Ok(document)
 }
 
-fn operation(name: &str, of_admin: &Value) -> Result<Value> {
-    let mut operation = of_admin.clone();
+fn operation(name: &str, admin: &Value) -> Result<Value> {
+    let mut operation = admin["paths"][format!("/v1/{name}")]["post"].clone();
     operation
         .as_object_mut()
         .context("an operation")?
@@ -59,10 +62,33 @@ fn operation(name: &str, of_admin: &Value) -> Result<Value> {
         fields.remove("application");
     }
 
+    // An empty body stands for an empty object.
+    let needs_fields = serde_json::from_value::<Request>(json!({ name: {} })).is_err();
+    operation["requestBody"]["required"] = needs_fields.into();
+
     let scopes = Request::scopes(name);
     operation["tags"] = json!(scopes[..1]);
     operation["x-scopes"] = json!(scopes);
     Ok(operation)
+}
+
+/// Code generators fail on a `oneOf` of constants. They also reject a value that `enum` lacks, so
+/// the types that later releases extend become plain strings.
+fn simplify_enum(name: &str, schema: &mut Value) -> Option<()> {
+    let mut description = format!("{}\n", schema["description"].as_str()?);
+    let mut values = Vec::new();
+    for variant in schema["oneOf"].as_array()? {
+        let (value, meaning) = (variant["const"].as_str()?, variant["description"].as_str()?);
+        description += &format!("\n- `{value}`: {meaning}");
+        values.push(value.to_owned());
+    }
+
+    let grows = name == "ErrorCode" || values.iter().any(|it| it == "other");
+    *schema = json!({ "type": "string", "description": description });
+    if !grows {
+        schema["enum"] = values.into();
+    }
+    Some(())
 }
 
 /// Copies the schemas to which a value refers, directly or not.

@@ -869,7 +869,7 @@ declare::requests! {
         limit: Option<u32>,
     } -> EventPage,
         role: Admin, writes: false, runs: CaughtUp,
-        check: [super::check::events::read(after.as_deref(), *wait_seconds, *limit)],
+        check: [events::read(after.as_deref(), *wait_seconds, *limit)],
         object: [application.as_ref()?], change: [], scopes: [Events], names: [];
     /// Makes the webhook of an application skip or repeat events.
     #[cfg(feature = "v0_5")]

@@ -320,7 +320,6 @@ fn remove(cx: &mut Effects<'_>, name: &str) {
     cx.change_state(THIS, |table| table.by_name.remove(name));
     // Only switching events on can fail.
     let _ = events::put(cx, name, None);
-    cx.emit(Event::ApplicationChanged(name));
 }
 
 fn replace_user(cx: &mut Effects<'_>, old: BareJid<'_>, new: Option<BareJid<'_>>) {

@@ -177,6 +177,7 @@ impl Node {
         };
         let summary = shown(&router, &name, room);
         let groups = groups::of_room(&router, &summary.jid).into_iter();
+        let groups = groups.filter(|(domain, _)| sees(caller, &router, domain));
         let groups = groups.map(|(domain, name)| RoomGroup {
             name: name.to_owned(),
             domain: domain.to_owned(),

@@ -59,7 +59,6 @@ fn used() -> Place {
     use_abuse(&mut place);
     let gateway = crate::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
     place.harness.propose(1, &gateway.into());
-    place.post(&sending::author("ann"), "nobody@example.test", "tea");
     place
         .harness
         .propose(1, &crate::modules::web_client::Command::Enable(true).into());
