@@ -333,6 +333,10 @@ impl Level {
     pub const EVENTS: Self = V0_5;
     /// A bridge can be a gateway, which acts for users within its own domain.
     pub const GATEWAYS: Self = V0_5;
+    /// Contacts at other servers are charged apart from strangers, and a block frees what it hides.
+    pub const REMOTE_CONTACT_SHARES: Self = V0_5;
+    /// Subscription requests from other servers expire.
+    pub const REQUEST_EXPIRY: Self = V0_5;
     /// A client can probe the presence of a contact.
     pub const CLIENT_PROBES: Self = V0_5;
     /// A change of another user's roster gets `forbidden`.
