@@ -210,6 +210,11 @@ pub(crate) trait Module: Copy {
         None
     }
 
+    /// The contact that is charged for a remote JID, unless that JID is a stranger to this user or room.
+    fn remote_contact(router: &Router, local: BareJid<'_>, remote: &Jid) -> Option<Jid> {
+        None
+    }
+
     /// The daily quota of a user in the store, in bytes, and the retention of rows in days.
     fn storage_limits(router: &Router) -> Option<(u64, Option<u32>)> {
         None

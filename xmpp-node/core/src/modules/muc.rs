@@ -310,6 +310,12 @@ impl Module for Muc {
         matches!(fact, Fact::Privileged(user) if router.state(THIS).grants_rights_to(user.as_str()))
     }
 
+    /// A room can admit a whole domain, and members can invite others. Their number has no bound, so their domain is charged.
+    fn remote_contact(router: &Router, room: BareJid<'_>, address: &Jid) -> Option<Jid> {
+        remote::is_member(router, room, address)
+            .then(|| Jid::from_normalized(address.domain()).ok())?
+    }
+
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {
         if let Entity::Server(domain) = entity {
             let shared = services::shared_service(router, domain);

@@ -43,8 +43,8 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Fact, Message, Module, Outcome, Stored};
 use crate::ns;
 use crate::router::{
-    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router,
-    Shared, checksum,
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Party,
+    Router, Shared, checksum,
 };
 use crate::stanza::RoutedStanza;
 use crate::tag::{checked, parsed};
@@ -239,7 +239,8 @@ impl Module for Retractions {
 fn has_space(cx: &Effects<'_>) -> bool {
     let (pending, sender) = (&cx.state(THIS).pending, checksum(cx.payer().name()));
     let own = pending.values().filter(|it| it.sender == sender).count();
-    if cx.sender().is_some_and(|it| cx.is_route(it)) {
+    let is_contact = matches!(cx.payer(), Party::Contact(_));
+    if cx.sender().is_some_and(|it| cx.is_route(it)) && !is_contact {
         return own < MAX_OF_SENDER / 4 && pending.len() < MAX_PENDING / 2
             || own < GUARANTEED && pending.len() < MAX_PENDING;
     }

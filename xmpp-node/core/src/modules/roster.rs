@@ -34,7 +34,7 @@ pub(super) use self::gateway::serve_gateway;
 pub(super) use self::items::Subscription;
 use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
 use self::packed::Flags;
-pub(super) use self::remote::repeat_requests;
+pub(super) use self::remote::{drop_request, remote_requests, repeat_requests};
 pub(super) use self::subscriptions::pending_requests;
 pub(super) use self::transfer::{export, import, replace};
 use super::shared_roster;
@@ -290,8 +290,13 @@ fn change_contact(
 }
 
 /// Checks that there is space for this contact. An existing contact may always change, because it must always be possible to end a
-/// subscription.
-fn check_space(cx: &Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
+/// subscription. A new one replaces a request that a block hides, if the roster is full.
+fn check_space(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
+    let is_full = |it: &Roster| it.len() >= CONTACTS && it.flags(jid).is_none();
+    if cx.user_state(THIS, user).is_some_and(is_full) {
+        remote::drop_hidden(cx, user, |_, _| true);
+    }
+
     let roster = cx.user_state(THIS, user);
     match roster.filter(|it| it.flags(jid).is_none()) {
         Some(it) if it.len() >= CONTACTS => {

@@ -4,6 +4,7 @@
 //! limits bound it.
 
 mod disk;
+mod remote;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,11 +12,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::disk::{Disk, disk_report, needs_disk_reports};
+pub use self::remote::{SpentQuota, spent_quotas};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::{Module, Stored};
+use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ConfigureError, Effects, Leases, Level, Party, Position, Router, Tally, first,
+    Added, ConfigureError, Effects, Leases, Level, Party, Position, Router, Tally, first,
 };
 use crate::shared_map::SharedMap;
 
@@ -23,9 +25,6 @@ use crate::shared_map::SharedMap;
 const DAY: u64 = 86_400_000;
 /// The daily quotas of all guests together. Those from one address have one, so they cannot silence the others.
 const GUEST_QUOTAS: u64 = 4;
-/// The least daily quotas of one remote domain. It gets one for so many local users, and all remote domains have four times as many.
-const REMOTE_QUOTAS: u64 = 4;
-const USERS_PER_REMOTE_QUOTA: u64 = 64;
 /// The addresses of guests share this many counters.
 const ORIGINS: u64 = 4093;
 /// A party that stores less than this part of its quota in a day is not remembered.
@@ -60,6 +59,10 @@ pub(crate) struct DailyRows {
     day: u64,
     pub(crate) bytes: Tally,
     origins: BTreeMap<u64, u64>,
+    /// The bytes of remote strangers, by their exact domains.
+    domains: Added<{ Level::REMOTE_CONTACT_SHARES.0 }, Tally>,
+    /// The part of `bytes` that comes from domains which are blocked now.
+    blocked: Added<{ Level::REMOTE_CONTACT_SHARES.0 }, Tally>,
 }
 
 impl Stored for Usage {
@@ -79,6 +82,8 @@ impl Stored for Usage {
         .into_iter()
         .chain(self.files.values().flatten())
         .fold(self.rows.day, |sum, it| sum.rotate_left(7) ^ it.checksum())
+            ^ self.rows.domains.checksum().rotate_left(1)
+            ^ self.rows.blocked.checksum().rotate_left(2)
     }
 }
 
@@ -94,6 +99,16 @@ impl Module for Shares {
     fn command(cx: &mut Effects<'_>, (node, disk): (u64, Disk)) -> Result<(), ConfigureError> {
         disk::record(cx, node, disk);
         Ok(())
+    }
+
+    fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if matches!(event, Event::FederationChanged) {
+            remote::follow_blocks(cx);
+        }
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        remote::follow_blocks(cx);
     }
 
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
@@ -143,9 +158,12 @@ pub(super) fn check_quota(
     let rows = today(cx, cx.now());
     let payer = row_payer(cx);
     let own = bytes + rows.map_or(0, |it| it.bytes.named(payer.name()));
-    let of_group = || bytes + rows.map_or(0, |it| it.bytes.of(&payer).domain);
-    let remote =
-        quota.saturating_mul(REMOTE_QUOTAS.max(cx.lasting_users() as u64 / USERS_PER_REMOTE_QUOTA));
+    if matches!(*payer, Party::Remote(_) | Party::Contact(_))
+        && let Some(text) = remote::exceeded(cx, &payer, bytes, quota)
+    {
+        return Err(cx.exceeds(text));
+    }
+
     let of_origin = || {
         bytes
             + rows
@@ -156,10 +174,6 @@ pub(super) fn check_quota(
         Party::User(_) if own > quota => "Your daily quota of stored data is used up. It is reset at 00:00 UTC",
         Party::Guests if own > quota.saturating_mul(GUEST_QUOTAS) || of_origin() > quota => {
             "The daily quota of stored data for anonymous users is used up. It is reset at 00:00 UTC"
-        }
-        Party::Remote(_) if own > remote => "The daily quota of stored data for your server is used up. It is reset at 00:00 UTC",
-        Party::Remote(_) if of_group() > remote.saturating_mul(4) => {
-            "The daily quota of stored data for other servers is used up. It is reset at 00:00 UTC"
         }
         _ if own <= reserve => return Ok(()),
         _ => return disk::check(cx, &payer),
@@ -172,8 +186,13 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
     let origin = match payer {
         Party::Server => return,
         Party::Guests => origin(cx),
-        Party::User(_) | Party::Service(_) | Party::Remote(_) => None,
+        Party::User(_) | Party::Service(_) | Party::Remote(_) | Party::Contact(_) => None,
     };
+    let route = cx.sender().filter(|_| matches!(payer, Party::Remote(_)));
+    let (domain, level) = (
+        route.and_then(|it| Some(cx.session(it)?.name.clone())),
+        cx.level(),
+    );
     let aged = aging(cx);
     let notable = daily_quota(cx) / NOTABLE;
     cx.change_usage(
@@ -188,6 +207,9 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
                 };
             }
             rows.bytes.change(&payer, (0, bytes));
+            if let Some(domain) = domain {
+                rows.charge_domain(domain.as_str(), bytes, level);
+            }
             if let Some(origin) = origin {
                 *rows.origins.entry(origin).or_default() += bytes;
             }

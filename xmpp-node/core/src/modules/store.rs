@@ -333,7 +333,7 @@ impl Module for Store {
                         true => Event::Loaded(&lookup, &answer),
                         false => Event::Answered(&lookup, &answer),
                     };
-                    cx.on_behalf_of(session, |cx| cx.emit(event));
+                    continue_lookup(cx, &lookup, event);
                 }
             }
             // The lookup stays, so its node answers it again.
@@ -341,7 +341,7 @@ impl Module for Store {
             Command::Defer(session, number, outline) => {
                 if let Some(lookup) = end_lookup(cx, session, number) {
                     let event = Event::Deferred(&lookup, number, &outline);
-                    cx.on_behalf_of(session, |cx| cx.emit(event));
+                    continue_lookup(cx, &lookup, event);
                 }
             }
         }
@@ -372,6 +372,16 @@ fn end_orphans(cx: &mut Effects<'_>) {
     {
         end_lookup(cx, session, number);
     }
+}
+
+/// Announces the answer to a lookup, at the expense of whoever has asked.
+fn continue_lookup(cx: &mut Effects<'_>, lookup: &Lookup, event: Event<'_>) {
+    cx.on_behalf_of(lookup.session, |cx| {
+        if !lookup.is_load() && cx.is_route(lookup.session) {
+            cx.identify_contact(&lookup.request());
+        }
+        cx.emit(event);
+    });
 }
 
 fn end_lookup(cx: &mut Effects<'_>, session: SessionId, number: u64) -> Option<Lookup> {

@@ -10,9 +10,12 @@
 //! | a message, or an IQ `set` to a client, if the user's domain refuses strangers | an error, unless it is a contact's invitation to a room |
 //! | an error for a client that has no session, if the user's domain refuses strangers | discarded |
 //!
-//! Subscription requests always pass, within the limits of `roster`. Anonymous users get nothing from other servers.
+//! Subscription requests always pass, within the limits of `roster`, and end by `expiry`. Anonymous users get nothing from other servers.
+//! The stanzas of those who are no strangers are charged apart, in all shares and quotas.
 //!
 //! Bounds: for each user, the hashes of [`ADDRESSED`] JIDs and the sums of [`DOMAINS`] domains.
+
+mod expiry;
 
 use std::collections::BTreeMap;
 
@@ -49,10 +52,11 @@ struct Details {
     addressed: Vec<u64>,
     /// The number and the bytes of the messages of strangers since the offline queue was last empty, by the hash of their domain.
     offline: BTreeMap<u64, (u64, u64)>,
+    requests: expiry::Times,
 }
 
 impl Stored for Record {
-    /// [`ADDRESSED`] and [`DOMAINS`] bound it.
+    /// [`ADDRESSED`], [`DOMAINS`] and the roster bound it.
     fn size(&self) -> u64 {
         0
     }
@@ -61,7 +65,11 @@ impl Stored for Record {
         self.0.as_ref().map_or(0, |it| {
             let last = it.addressed.last().copied().unwrap_or(0);
             let bytes = it.offline.values().map(|(_, bytes)| bytes).sum();
-            checksum_numbers([it.addressed.len() as u64, last, bytes])
+            let times = it
+                .requests
+                .values()
+                .fold(0, |sum: u64, it| sum.wrapping_add(*it));
+            checksum_numbers([it.addressed.len() as u64, last, bytes]) ^ times
         })
     }
 }
@@ -69,7 +77,7 @@ impl Stored for Record {
 impl Module for Strangers {
     const SINCE: Level = Level::STRANGERS;
 
-    type State = ();
+    type State = expiry::Sweep;
     type User = Record;
     type Session = ();
     type Command = NoCommand;
@@ -77,6 +85,8 @@ impl Module for Strangers {
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         if envelope.origin.is_client() && !envelope.to_service && cx.is_remote(envelope.domain) {
             remember_recipient(cx, envelope.stanza);
+        } else if envelope.origin.is_route() {
+            cx.identify_contact(envelope.stanza);
         }
         None
     }
@@ -97,6 +107,11 @@ impl Module for Strangers {
             return Some(Outcome::Discarded);
         }
         let kind = stanza.stanza_type();
+        if roster::Subscription::of(stanza) == Some(roster::Subscription::Subscribe)
+            && let Some((from, _)) = stanza.parties()
+        {
+            expiry::renew(cx, user, from.bare_str());
+        }
         let is_for_user = match stanza.kind {
             Kind::Message => true,
             Kind::Iq => !to.is_bare() && kind.as_deref() == Some("set"),
@@ -141,7 +156,17 @@ impl Module for Strangers {
             && let Some(user) = client.entity()
         {
             forget_delivered(cx, user);
+        } else if matches!(event, Event::Tick) {
+            expiry::tick(cx);
         }
+    }
+
+    fn remote_contact(router: &Router, user: BareJid<'_>, remote: &Jid) -> Option<Jid> {
+        (!is_stranger(router, user, remote.bare_str())).then(|| remote.bare())
+    }
+
+    fn deadline(sweep: &expiry::Sweep) -> Option<u64> {
+        sweep.deadline()
     }
 }
 
@@ -205,7 +230,10 @@ fn is_refused(router: &Router, user: BareJid<'_>, stanza: &RoutedStanza) -> bool
 
 fn is_from_stranger(router: &Router, user: BareJid<'_>, stanza: &RoutedStanza) -> bool {
     let from = stanza.from().unwrap_or_default();
-    let bare = from.split('/').next().unwrap_or_default();
+    is_stranger(router, user, from.split('/').next().unwrap_or_default())
+}
+
+fn is_stranger(router: &Router, user: BareJid<'_>, bare: &str) -> bool {
     !roster::is_listed(router, user, bare)
         && presence::directed_to(router, user, bare).next().is_none()
         && details(router, user).is_none_or(|it| !it.addressed.contains(&checksum(bare)))

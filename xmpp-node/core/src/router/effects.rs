@@ -180,7 +180,12 @@ impl Effects<'_> {
 
     /// Queues a copy of the accepted stanza, with the same id.
     pub(crate) fn copy(&mut self, to: SessionId, stanza: RoutedStanza) {
-        self.router.reply(to, stanza, self.context);
+        if self.copy_displaces_others(to) {
+            self.router.ledger.replies += 1;
+            self.router.ledger.replies_dropped += 1;
+        } else {
+            self.router.reply(to, stanza, self.context);
+        }
     }
 
     /// Queues a stanza of the server's own, with an id of its own. Returns whether there was space.

@@ -10,11 +10,15 @@
 //! | essential | 1 | 1 | 2 | 16 |
 //! | conference | 1 | 4 | 8 | 32 |
 //!
+//! From level 7 on, the two columns for remote domains count only strangers. They apply again to one contact, and to all contacts at one
+//! remote domain.
+//!
 //! A module calls [`Effects::claim`] before its state grows. The kernel counts the state of users and sessions itself, and adds the
 //! text of a [`Shortage`] to the error. Shares apply only to stanzas: commands of administrators, such as imports, have the whole limit.
 
 mod queues;
 mod report;
+mod strangers;
 mod tally;
 
 use std::cell::{Cell, OnceCell};
@@ -46,14 +50,16 @@ pub(crate) enum Party {
     Service(String),
     /// Nobody: an administrator has created it.
     Server,
-    /// Another server with all its subdomains and users, by [`federation::party_name`].
+    /// Another server with all its subdomains and users, by [`federation::party_name`], unless they are a [`Self::Contact`].
     Remote(String),
+    /// A bare JID at another server that the recipient knows, or the members of rooms at one remote domain.
+    Contact(Jid),
 }
 
 impl Party {
     pub(crate) fn name(&self) -> &str {
         match self {
-            Self::User(jid) => jid.as_str(),
+            Self::User(jid) | Self::Contact(jid) => jid.as_str(),
             Self::Guests => GUESTS,
             Self::Service(name) | Self::Remote(name) => name,
             Self::Server => "",
@@ -82,7 +88,8 @@ pub(crate) struct Pool {
     pub(crate) has_reserve: bool,
 }
 
-/// What a party holds of a pool, and what its domain holds. For a remote party, the latter is what all of them hold.
+/// What a party holds of a pool, and what its domain holds. For remote strangers, the latter is what all of them hold. For a
+/// contact, it is what all contacts at its registered domain hold.
 #[derive(Clone, Copy)]
 pub(crate) struct Held {
     pub(crate) own: u64,
@@ -230,7 +237,11 @@ impl Router {
             Party::Service(_) if held.own > domain => return share("one bridge or service"),
             Party::Remote(_) if held.own > guests / 2 => return share("one remote domain"),
             Party::Remote(_) if held.domain > guests => return share("all remote domains"),
-            Party::User(_) | Party::Remote(_) => held.domain,
+            Party::Contact(_) if held.own > guests / 2 => return share("one remote contact"),
+            Party::Contact(_) if held.domain > guests => {
+                return share("the contacts at one remote domain");
+            }
+            Party::User(_) | Party::Remote(_) | Party::Contact(_) => held.domain,
             Party::Guests | Party::Service(_) => held.own,
             Party::Server => used,
         };

@@ -5,7 +5,7 @@
 //!
 //! # Bounds
 //! New names cost a remote server nothing. So its clients may take half of the places of a room, and those of all servers three
-//! quarters. The users of one server may give themselves a quarter of the affiliations, and those of all servers half.
+//! quarters. For a member, only the places of members count. The users of one server may give themselves a quarter of the affiliations, and those of all servers half.
 
 use super::departures::leave_rooms_together;
 use super::{AFFILIATION_BYTES, AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, RoomRequest};
@@ -15,7 +15,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
 use crate::modules::federation::{self, Access};
 use crate::ns;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
@@ -26,6 +26,12 @@ const AVATAR: &str = "urn:xmpp:avatar:";
 /// Whether an address belongs to another server.
 pub(super) fn is_remote(router: &Router, address: &Jid) -> bool {
     router.is_remote(address.domain())
+}
+
+/// Whether a room has admitted an address as a member, or more.
+pub(super) fn is_member(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
+    find_room(router, room).is_some()
+        && super::guards::admitted_as(router, room, address) >= Affiliation::Member
 }
 
 /// Whether a room service is closed to an address, because that belongs to another server.
@@ -72,7 +78,9 @@ pub(super) fn claim_place(
         true => OCCUPANTS,
         false => room.settings.most_occupants.min(OCCUPANTS),
     } as usize;
+    let is_stranger = !matches!(cx.payer(), Party::Contact(_));
     let clients = room.occupants.values().flat_map(Occupant::addresses);
+    let clients = clients.filter(|it| is_stranger || is_member(cx, request.room, it));
     let (own, all) = count(cx, &request.from, clients.map(|it| (it.domain(), 1)));
     if own >= places.div_ceil(2) as u64 {
         Err(cx.exceeds("The share of one server in the places of this room is used up"))

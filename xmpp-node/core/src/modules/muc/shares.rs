@@ -255,7 +255,9 @@ pub(super) fn claim_seat(
 ) -> Result<(), StanzaCondition> {
     let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE;
     let is_conference = cx.holds(Fact::Conferences(request.room.domain()));
-    let priority = match (is_conference, is_usual) {
+    // A remote member holds its seat together with the strangers at its server, so it needs a larger share than they have.
+    let is_preferred = is_conference || matches!(cx.payer(), Party::Contact(_));
+    let priority = match (is_preferred, is_usual) {
         (true, true) => Priority::Conference,
         (true, false) | (false, true) => Priority::Essential,
         (false, false) => Priority::Normal,

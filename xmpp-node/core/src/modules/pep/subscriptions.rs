@@ -1,7 +1,8 @@
 //! Explicit subscriptions (XEP-0060, 6.1, 6.2 and 8.8), and the affiliations member and outcast (8.9).
 //!
 //! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the user may store. Remote JIDs that
-//! are no contacts can fill half of that, and those of one domain have at most [`OF_DOMAIN`] subscriptions.
+//! are no contacts can fill half of that, and those of one domain have at most [`OF_DOMAIN`] subscriptions. Blocked ones
+//! lose their subscriptions when another needs the space.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,8 +14,8 @@ use super::reading::send_last;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::{federation, muc, roster};
-use crate::router::{Effects, Party, Priority, Router};
+use crate::modules::{blocking, federation, muc, roster};
+use crate::router::{Effects, Level, Party, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
 
@@ -39,6 +40,9 @@ pub(super) fn subscribe(
     let sends_last = node.config.notifies && node.config.send_last != SendLast::Never;
     if !node.subscribers.contains(&jid) {
         let size = entry_size(jid.len());
+        if cx.level() >= Level::REMOTE_CONTACT_SHARES && exceeds_remote_share(cx, request) {
+            drop_blocked(cx, owner);
+        }
         if directory(cx, owner).subscriber_bytes() + size > SUBSCRIBER_BYTES
             || exceeds_remote_share(cx, request)
         {
@@ -92,6 +96,28 @@ fn exceeds_remote_share(router: &Router, request: &Request<'_>) -> bool {
     all.subscriber_bytes() > SUBSCRIBER_BYTES / 2
         || budget.used > budget.limit / 2
         || of_domain.count() >= OF_DOMAIN
+}
+
+/// Ends the subscriptions of blocked remote JIDs that are no contacts.
+fn drop_blocked(cx: &mut Effects<'_>, owner: BareJid<'_>) {
+    let is_blocked = |jid: &&String| {
+        let domain = bare(jid).rsplit('@').next().unwrap_or_default();
+        cx.is_remote(domain)
+            && (federation::is_blocked(cx, domain)
+                || blocking::has_blocked(cx, owner.as_str(), jid))
+            && !roster::is_listed(cx, owner, bare(jid))
+    };
+    let of_nodes = directory(cx, owner).nodes().map(|(name, node)| {
+        let blocked = node.subscribers.iter().filter(is_blocked).cloned();
+        (name.to_owned(), blocked.collect::<BTreeSet<_>>())
+    });
+    let of_nodes: Vec<_> = of_nodes.filter(|(_, it)| !it.is_empty()).collect();
+
+    for (name, blocked) in of_nodes {
+        change_node(cx, owner, &name, |node| {
+            node.subscribers.retain(|it| !blocked.contains(it));
+        });
+    }
 }
 
 pub(super) fn unsubscribe(

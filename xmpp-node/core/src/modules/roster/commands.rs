@@ -87,7 +87,7 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
 
 /// The user that `contact` names, if the two can subscribe to each other.
 fn partner<'a>(
-    cx: &Effects<'_>,
+    cx: &mut Effects<'_>,
     user: BareJid<'_>,
     contact: &'a Jid,
 ) -> Result<BareJid<'a>, ConfigureError> {

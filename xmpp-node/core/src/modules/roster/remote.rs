@@ -1,18 +1,20 @@
 //! Subscription requests from and to other servers.
 //!
 //! Bounds: of the [`STRANGERS`](super::items::STRANGERS) requests that wait for a user, [`OF_DOMAIN`] may come from one remote domain
-//! with its subdomains, and [`OF_ALL`] from all of them. They leave a quarter of the budget to local users.
+//! with its subdomains, and [`OF_ALL`] from all of them. They leave a quarter of the budget to local users. These bounds do not apply
+//! to a JID that the user has written to.
 
-use super::items::{Contact, Subscription};
+use super::items::{Contact, Roster, Subscription};
 use super::{THIS, contacts, subscriptions};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::{blocking, federation};
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Level, Party, Router};
 use crate::stanza::RoutedStanza;
 
 const OF_DOMAIN: usize = 25;
 const OF_ALL: usize = 200;
+const TOO_MANY: &str = "The recipient has too many pending subscription requests";
 
 /// Whether a bare JID is at another server.
 pub(super) fn is_remote(router: &Router, jid: &str) -> bool {
@@ -24,27 +26,89 @@ pub(super) fn is_blocked(router: &Router, jid: &str) -> bool {
     is_remote(router, jid) && federation::is_blocked(router, domain_of(jid))
 }
 
-/// Whether the request of a remote JID may wait for a user. If necessary, it replaces one from a blocked domain.
-pub(super) fn admit_request(cx: &mut Effects<'_>, user: BareJid<'_>, from: &str) -> bool {
+/// Checks that the request of a remote JID may wait for a user. The error is a text for that JID.
+pub(super) fn admit_request(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    from: &str,
+) -> Result<(), &'static str> {
     let roster = cx.user_state(THIS, user);
-    if roster.is_none_or(|it| it.flags(from).is_some()) {
-        return true;
+    if roster.is_none_or(|it| it.flags(from).is_some()) || matches!(cx.payer(), Party::Contact(_)) {
+        return Ok(());
     }
-    let waiting = contacts(cx, user, |jid, it| !it.listed && is_remote(cx, jid));
-    let party = |jid: &str| federation::party_name(domain_of(jid));
-    let own = party(from);
-    let of_domain = waiting.iter().filter(|it| party(it) == own);
+
+    let is_current = cx.level() >= Level::REMOTE_CONTACT_SHARES;
+    let refusal = |text| Err(if is_current { text } else { TOO_MANY });
     let budget = cx.budget(THIS);
-    if of_domain.count() >= OF_DOMAIN || budget.used > budget.limit / 4 * 3 {
+    if budget.used > budget.limit / 4 * 3 {
+        return refusal("The share of other servers in the budget `roster` is used up");
+    }
+
+    let own = federation::registered_domain(domain_of(from));
+    let is_of_domain = |router: &Router, jid: &str| {
+        is_remote(router, jid) && federation::registered_domain(domain_of(jid)) == own
+    };
+    let waiting = remote_requests(cx, user);
+    if waiting.iter().filter(|it| is_of_domain(cx, it)).count() >= OF_DOMAIN {
+        return match drop_hidden(cx, user, is_of_domain) {
+            true => Ok(()),
+            false => {
+                refusal("The recipient has too many pending subscription requests from your server")
+            }
+        };
+    }
+
+    if waiting.len() < OF_ALL || drop_hidden(cx, user, is_remote) {
+        return Ok(());
+    }
+    // Earlier levels replace only a request from a blocked domain.
+    let Some(blocked) = waiting.iter().find(|it| is_blocked(cx, it)) else {
+        return refusal(
+            "The recipient has too many pending subscription requests from other servers",
+        );
+    };
+    drop_request(cx, user, blocked);
+    Ok(())
+}
+
+/// The remote JIDs that are not in the list of a user, and have only sent a request.
+pub(in crate::modules) fn remote_requests(router: &Router, user: BareJid<'_>) -> Vec<String> {
+    let remote = requests(router, user).filter(|it| is_remote(router, it));
+    remote.map(str::to_owned).collect()
+}
+
+/// Removes one of the chosen requests that a block hides, and returns whether there was any. Such a request stays until its place is
+/// needed, so that it reappears if the block was a mistake.
+pub(super) fn drop_hidden(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    is_chosen: impl Fn(&Router, &str) -> bool,
+) -> bool {
+    if cx.level() < Level::REMOTE_CONTACT_SHARES {
         return false;
     }
-    if waiting.len() >= OF_ALL {
-        let Some(blocked) = waiting.iter().find(|it| is_blocked(cx, it)) else {
-            return false;
-        };
-        cx.change_user(THIS, user, |it| it.put(blocked, Contact::default()));
-    }
+
+    let is_hidden =
+        |jid: &str| blocking::has_blocked(cx, user.as_str(), jid) || is_blocked(cx, jid);
+    let hidden = requests(cx, user).find(|it| is_chosen(cx, it) && is_hidden(it));
+    let Some(hidden) = hidden.map(str::to_owned) else {
+        return false;
+    };
+    drop_request(cx, user, &hidden);
     true
+}
+
+/// Forgets the request of a JID that is not in the list of a user, without an answer.
+pub(in crate::modules) fn drop_request(cx: &mut Effects<'_>, user: BareJid<'_>, from: &str) {
+    cx.change_user(THIS, user, |it| it.put(from, Contact::default()));
+}
+
+fn requests<'a>(router: &'a Router, user: BareJid<'_>) -> impl Iterator<Item = &'a str> + use<'a> {
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(Roster::all_flags);
+    all.filter(|(_, it)| !it.listed).map(|(jid, _)| jid)
 }
 
 /// Sends the user's unanswered requests to other servers again, since a request or its answer may have been lost (RFC 6121, 3.1.2).

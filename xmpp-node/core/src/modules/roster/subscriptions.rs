@@ -61,14 +61,19 @@ pub(super) fn receive(
         return;
     }
     let is_remote = remote::is_remote(cx, from);
-    if is_remote && what == Subscription::Subscribe && !remote::admit_request(cx, user, from) {
-        let text = "The recipient has too many pending subscription requests";
+    if is_remote
+        && what == Subscription::Subscribe
+        && let Err(text) = remote::admit_request(cx, user, from)
+    {
         if let Some(error) = stanza.error_reply(StanzaCondition::ResourceConstraint, Some(text))
             && let Ok(to) = Jid::from_normalized(from)
         {
             cx.send_to(&to, &error);
         }
         return;
+    }
+    if what == Subscription::Subscribe && !may_ask(cx, user, from) {
+        remote::drop_hidden(cx, user, |_, _| true);
     }
     if check_space(cx, user, from).is_err() || !may_ask(cx, user, from) {
         return;

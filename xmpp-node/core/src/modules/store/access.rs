@@ -218,6 +218,12 @@ pub(super) fn begin(
     {
         return Err(cx.exceeds("This session has the maximum number or size of unanswered queries"));
     }
+    // The contacts at the same server use the same session.
+    if cx.is_from_stranger() && (count >= LOOKUPS / 4 * 3 || own >= most / 4 * 3) {
+        return Err(cx.exceeds(
+            "The share of strangers in the unanswered queries of your server is used up",
+        ));
+    }
     let budget = Budget {
         used: journal(cx).lookup_bytes,
         limit: of_all,
@@ -233,7 +239,7 @@ pub(super) fn begin(
         // Anybody can add guests, so only one lookup of each is outside their share. A remote domain can add routes.
         let is_granted = match payer {
             Party::Guests => count == 0,
-            Party::Remote(_) => false,
+            Party::Remote(_) | Party::Contact(_) => false,
             Party::User(_) | Party::Service(_) | Party::Server => own < always,
         };
         if !is_granted {

@@ -7,7 +7,7 @@
 //! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside the space of users. The routes to one
 //! registered domain may hold as much as is still free of three quarters of it, and the last quarter is for domains with short queues.
 //! Rooms may fill four fifths of that space. The rest is for direct messages, and for telling occupants that they have left.
-//! Each sender has a share of these limits: see `senders`.
+//! Each sender has a share of these limits: see `senders`. Replies to strangers stop earlier, so that contacts are still reached.
 
 use super::domain_of;
 use crate::error::StanzaCondition;
@@ -15,7 +15,9 @@ use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::federation::{self, Access, Denial, registered_domain};
 use crate::router::quota::{fits, fits_halves, own_load};
-use crate::router::{ApplyEvent, Budget, Context, Effects, Item, Position, Router, SessionId};
+use crate::router::{
+    ApplyEvent, Budget, Context, Effects, Item, Position, Router, Session, SessionId,
+};
 use crate::stanza::{Kind, RoutedStanza};
 
 /// A registered domain for which fewer bytes wait keeps up.
@@ -76,7 +78,8 @@ impl Router {
         let id = item
             .to()
             .filter(|it| Some(domain_of(it)) == remote)
-            .and_then(|it| self.route_for(&it, &item.stanza, context).ok());
+            .and_then(|it| self.route_for(&it, &item.stanza, context).ok())
+            .filter(|id| !self.effects(context).reply_displaces_others(*id, &item));
         let Some((id, session)) = id.and_then(|id| Some((id, self.sessions.get(&id)?))) else {
             return Err(item);
         };
@@ -141,6 +144,23 @@ impl Router {
 }
 
 impl Effects<'_> {
+    /// Whether an item is a reply to a stranger that would take space which users need to reach their contacts. A request, such as a
+    /// push notification that follows an answer, is no reply.
+    fn reply_displaces_others(&self, id: SessionId, item: &Item) -> bool {
+        if self.sender() != Some(id) || !self.is_from_stranger() || is_push_request(&item.stanza) {
+            return false;
+        }
+        // The replies of rooms must reach occupants, whose traffic has limits of its own.
+        let is_of_users = |it: &&Session| it.route().is_some_and(|it| self.is_local(&it.local));
+        let Some(route) = self.session(id).filter(is_of_users) else {
+            return false;
+        };
+
+        let (Budget { used, limit }, held) = (self.route_budget(), self.held_for(id));
+        let quarters = if held < SHORT_QUEUES { 3 } else { 2 };
+        self.server_load(route) >= 0.75 || used + held > limit / 4 * quarters
+    }
+
     /// Like [`Self::broadcast`] for a remote JID. The items of one route share the text too.
     pub(crate) fn broadcast_to_route(
         &mut self,

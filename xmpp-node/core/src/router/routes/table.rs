@@ -5,7 +5,8 @@
 //!
 //! # Bounds
 //! Senders and new incoming streams are refused at [`MAX_ROUTES`]. From three quarters of that on, a new route replaces an idle one. One
-//! registered domain may have an eighth of the free places. One sender may open [`OPENED`] routes in an hour.
+//! registered domain may have an eighth of the free places. One sender may open [`OPENED`] routes in an hour. Strangers at other
+//! servers can take all places, so other senders have [`RESERVED`] more.
 //!
 //! A pair that is already authenticated always gets its route, because its stanzas are acknowledged. So the number can exceed the
 //! maximum by the pairs of the open incoming streams, which nodes limit.
@@ -24,12 +25,14 @@ use crate::modules::federation::{self, Access, registered_domain};
 use crate::router::sessions::queue::Gone;
 use crate::router::snapshot::malformed;
 use crate::router::{
-    BridgeLimits, Budget, Context, CounterBase, Digest, Party, Queue, Router, Session, SessionId,
-    Shared, Tally,
+    BridgeLimits, Budget, Context, CounterBase, Digest, Level, Party, Queue, Router, Session,
+    SessionId, Shared, Tally,
 };
 
 /// The number of routes from which new pairs are refused.
 pub const MAX_ROUTES: usize = 8192;
+/// The further routes that all senders but strangers may open, for registered domains with fewer than [`DOMAIN_SHARE`].
+const RESERVED: usize = 1024;
 /// The routes that one sender may open in an hour, and the same while more than half of all places are taken.
 const OPENED: [u64; 2] = [512, 64];
 /// One registered domain may have this part of the free places.
@@ -188,8 +191,11 @@ impl Router {
         // With fewer free places, no domain has a share.
         let missing = (self.route_count() + DOMAIN_SHARE).saturating_sub(MAX_ROUTES);
         self.evict_routes(1 + missing, context);
-        let id = self
-            .has_space_for_route(remote)
+        let has_reserve = self.level >= Level::REMOTE_CONTACT_SHARES
+            && !matches!(payer, Party::Remote(_))
+            && self.route_count() < MAX_ROUTES + RESERVED
+            && self.routes.counts.named(registered_domain(remote)) < DOMAIN_SHARE as u64;
+        let id = (has_reserve || self.has_space_for_route(remote))
             .then(|| self.open_route(local, remote, context));
         let id = id
             .flatten()

@@ -2,6 +2,8 @@
 //!
 //! A stanza is charged only while its queue, or all queues together, are more than an eighth full. It then stays charged until it has
 //! its outcome, also if it moves to another queue. Bridges have no share as senders: administrators limit them.
+//!
+//! Remote strangers leave a quarter of a client's queue to others, and a part of its user's share in all queues.
 
 use super::{Party, Pool, Priority};
 use crate::error::StanzaCondition;
@@ -13,6 +15,7 @@ use crate::router::{Budget, Effects, Item, Position, Router, SessionId};
 const SHORT_QUEUE: u64 = 64 << 10;
 /// Up to here, its queue is not charged for the load of others, so a cluster with many offline messages stays as fast.
 const IDLE_QUEUE: u64 = 4 << 10;
+const STRANGERS_EXCEED: &str = "The share of strangers in the queue of the recipient is used up";
 
 impl Effects<'_> {
     /// Queues the accepted stanza for a session, within the share of its sender.
@@ -40,6 +43,9 @@ impl Effects<'_> {
             let is_idle = is_connected && load.bytes + cost < IDLE_QUEUE;
             if is_contended(load, limits) || !is_idle && pool.1.is_contended() {
                 self.check_flow(session.name.bare_str(), load, limits)?;
+                if session.is_client() && self.is_from_stranger() {
+                    self.check_strangers(to, load, limits)?;
+                }
                 self.check_sender(pool, is_connected && load.bytes < SHORT_QUEUE)?;
                 leased = Some(session.name.clone());
             }
@@ -89,6 +95,10 @@ impl Effects<'_> {
             if !self.has_share(jid, own + item.cost(), self.offline_budget().limit) {
                 return Err(self.flow_exceeded());
             }
+            let twice = user.offline.cost() + item.cost();
+            if self.is_from_stranger() && !self.has_share(jid, twice, self.offline_budget().limit) {
+                return Err(self.exceeds(STRANGERS_EXCEED));
+            }
             self.check_sender(("queues", self.state_budget()), false)?;
             self.lease((item.index, item.offset), jid.as_str(), item.cost());
         }
@@ -108,6 +118,21 @@ impl Effects<'_> {
         match exceeds(own.0, load.stanzas, stanzas) || exceeds(own.1, load.bytes, bytes) {
             true => Err(self.flow_exceeded()),
             false => Ok(()),
+        }
+    }
+
+    fn check_strangers(
+        &self,
+        client: SessionId,
+        load: Load,
+        (stanzas, bytes): (u64, u64),
+    ) -> Result<(), StanzaCondition> {
+        let fits = load.stanzas < stanzas - stanzas / 4
+            && load.bytes < bytes - bytes / 4
+            && self.has_space_in_state(client, load.bytes / 3, true);
+        match fits {
+            true => Ok(()),
+            false => Err(self.exceeds(STRANGERS_EXCEED)),
         }
     }
 

@@ -1,16 +1,20 @@
 //! Counts what each party holds of a shared limit, so that no check visits users or rooms.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use super::{GUESTS, Held, Party};
 use crate::jid::BareJid;
+use crate::modules::federation::registered_domain;
 use crate::router::{Shared, checksum};
 use crate::shared_map::SharedMap;
 
-/// Stands among the domains for all remote parties.
+/// Stands among the domains for all remote strangers.
 const REMOTE: &str = "*";
+/// The same for all remote contacts. Those at one registered domain have it as a prefix.
+const CONTACTS: &str = "+";
 
 /// The amounts of parties and of domains. None of them is 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +26,7 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(crate) fn of(&self, party: &Party) -> Held {
-        let domain = domain_of(party).and_then(|it| self.domains.get(it));
+        let domain = domain_of(party).and_then(|it| self.domains.get(&*it));
         Held {
             own: self.named(party.name()),
             domain: domain.copied().unwrap_or(0),
@@ -31,6 +35,18 @@ impl Tally {
 
     pub(crate) fn named(&self, name: &str) -> u64 {
         self.parties.get(name).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn of_strangers(&self) -> u64 {
+        self.domains.get(REMOTE).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn of_contacts(&self) -> u64 {
+        self.domains.get(CONTACTS).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn party_count(&self) -> usize {
+        self.parties.len()
     }
 
     pub(crate) fn parties(&self) -> impl Iterator<Item = (&str, u64)> {
@@ -59,7 +75,10 @@ impl Tally {
     /// Replaces one amount by another in the sums of a party and its domain.
     pub(crate) fn change(&mut self, party: &Party, sizes: (u64, u64)) {
         if let Some(domain) = domain_of(party) {
-            change(&mut self.domains, &mut self.checksum, domain, sizes);
+            change(&mut self.domains, &mut self.checksum, &domain, sizes);
+        }
+        if matches!(party, Party::Contact(_)) {
+            change(&mut self.domains, &mut self.checksum, CONTACTS, sizes);
         }
         if *party != Party::Server {
             self.change_named(party.name(), sizes);
@@ -80,10 +99,11 @@ impl Tally {
     }
 }
 
-fn domain_of(party: &Party) -> Option<&str> {
+fn domain_of(party: &Party) -> Option<Cow<'_, str>> {
     match party {
-        Party::User(jid) => Some(jid.domain()),
-        Party::Remote(_) => Some(REMOTE),
+        Party::User(jid) => Some(jid.domain().into()),
+        Party::Remote(_) => Some(REMOTE.into()),
+        Party::Contact(jid) => Some([CONTACTS, registered_domain(jid.domain())].concat().into()),
         Party::Guests | Party::Service(_) | Party::Server => None,
     }
 }

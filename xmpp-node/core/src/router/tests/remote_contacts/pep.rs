@@ -220,17 +220,60 @@ fn a_request_whose_answer_exceeds_the_share_of_its_owner_gets_an_error() {
 fn the_strangers_of_one_domain_cannot_take_all_subscriptions() {
     let mut place = with_pep();
     publish(&mut place, "n", "open", "1");
-    let mut subscribe = |jid: &str| {
+    let subscribe = |place: &mut Place, jid: &str| {
         let request = format!(
             "type='set' id='q'><pubsub xmlns='{PUBSUB}'><subscribe node='n' jid='{jid}'/></pubsub>"
         );
-        answers(&mut place, "iq", jid, ANN, &request)
+        answers(place, "iq", jid, ANN, &request)
     };
     for number in 0..128 {
-        assert_eq!(subscribe(&format!("u{number}@{REMOTE}")), "headline result");
+        assert_eq!(
+            subscribe(&mut place, &format!("u{number}@{REMOTE}")),
+            "headline result"
+        );
     }
-    assert_eq!(subscribe("u@sub.remote.test"), "resource-constraint");
-    assert_eq!(subscribe("u@other.test"), "headline result");
+    assert_eq!(
+        subscribe(&mut place, "u@sub.remote.test"),
+        "resource-constraint"
+    );
+    assert_eq!(subscribe(&mut place, "u@other.test"), "headline result");
+
+    block(&mut place, "block", "u0@remote.test");
+    assert_eq!(
+        subscribe(&mut place, "u@sub.remote.test"),
+        "headline result"
+    );
+    assert_eq!(
+        subscribe(&mut place, "v@sub.remote.test"),
+        "resource-constraint"
+    );
+}
+
+#[test]
+fn the_unanswered_queries_of_strangers_leave_space_for_those_of_a_contact() {
+    let mut place = with_pep();
+    befriend(&mut place);
+    publish(&mut place, "n", "open", &"x".repeat(20_000));
+    let request = |from: &str| {
+        let padding = " ".repeat(7000);
+        format!(
+            "<iq from='{from}' to='{ANN}' type='get' id='q'><pubsub xmlns='{PUBSUB}'><items node='n'/>{padding}</pubsub></iq>"
+        )
+    };
+
+    let flood = request("eve@remote.test/r");
+    place
+        .harness
+        .receive_on(1, (DOMAIN, REMOTE), &[flood.as_str(); 80]);
+    let refusals = routed(&mut place);
+    assert!(
+        refusals[0].contains("share of strangers"),
+        "{}",
+        refusals[0]
+    );
+
+    place.harness.receive(&[&request(FAR_PHONE)]);
+    assert_eq!(routed(&mut place), [""; 0]);
 }
 
 #[test]

@@ -452,6 +452,21 @@ fn other_servers_have_shares_of_the_places() {
 }
 
 #[test]
+fn visitors_from_other_servers_take_no_place_of_a_member() {
+    let mut place = Place::open(Limits::default());
+    place.configure("ann", &[("maxusers", "8")]);
+    place.administrate("ann", "<item jid='eve@remote.test' affiliation='member'/>");
+    for number in 0..6 {
+        assert!(place.admits(&format!(
+            "a{number}@{}/r",
+            [REMOTE, "other.test"][number / 4]
+        )));
+    }
+    assert!(!place.admits(MAX));
+    assert!(place.admits(EVE));
+}
+
+#[test]
 fn one_server_registers_a_quarter_of_the_members_at_level_6() {
     let mut place = Place::open(Limits::default()).at_level(Level(6));
     let long = "n".repeat(1000);

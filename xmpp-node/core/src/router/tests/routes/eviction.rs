@@ -58,8 +58,19 @@ fn a_new_route_replaces_only_one_that_has_been_idle_for_a_minute() {
 }
 
 #[test]
-fn at_the_maximum_a_sender_is_refused_only_while_no_route_is_idle() {
+fn a_user_has_reserved_routes_when_other_servers_have_taken_all() {
     let mut place = open();
+    fill(&mut place, MAX_ROUTES);
+    write(&mut place, BOB, "1");
+    assert_eq!(queued(&place, REMOTE), ["1"]);
+
+    let admitted = [REMOTE, "other.test"].map(|it| place.harness.router.admits_remote(DOMAIN, it));
+    assert_eq!(admitted, [Ok(()), Err(Inadmissible::Full)]);
+}
+
+#[test]
+fn at_the_maximum_of_level_6_a_sender_is_refused_only_while_no_route_is_idle() {
+    let mut place = open().at_level(Level(6));
     fill(&mut place, MAX_ROUTES);
     write(&mut place, BOB, "1");
     assert!(last_text(&place, "ann").contains("maximum number of routes"));
