@@ -258,6 +258,30 @@ async def test_strangers_can_be_refused(world: World) -> None:
         assert not await ann.has("{*}body[.='undeliverable']")
 
 
+async def test_a_spent_quota_refuses_only_strangers_and_is_reported_until_a_block(world: World) -> None:
+    ann, bob = await world.namesakes("ours", "prosody")
+    (eve,) = await world.namesakes("prosody")
+    await befriend(ann, bob)
+
+    async def reported() -> list[str]:
+        return [it["object"] for it in (await world.xmpp("federation", "show"))["todo"] if it["code"] == "federation_quota_spent"]
+
+    await world.xmpp("chat", "enable", "--archive-daily-bytes", "64KiB")
+    try:
+        for _ in range(14):
+            last = eve.write(ann.jid, "x" * 20_000)
+        error = await eve.expect(f".[@id='{last}']", "message")
+        assert condition(error) == "resource-constraint" and "does not apply to contacts" in shown(error)
+        await bob.tell(ann, "y" * 20_000)
+        assert await reported() == ["quota of strangers at *.prosody.test"]
+        async with changed(world, "block prosody.test", "unblock prosody.test"):
+            assert await reported() == []
+        assert await reported() == ["quota of strangers at *.prosody.test"]
+    finally:
+        await world.xmpp("chat", "set", "--archive-daily-bytes", "default")
+    await talk_again(ann, bob)
+
+
 async def test_push_only_wakes_a_phone_through_a_remote_app_server_and_allows_no_chat(world: World) -> None:
     (phone, bob), ann = await world.namesakes("ours", "prosody"), await Person.new(world.ours)
     service, app = world.prosody.push, Stream(*await connect(world.internet, world.prosody.host, COMPONENTS), obedient=False)

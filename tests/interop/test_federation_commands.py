@@ -199,6 +199,7 @@ async def test_a_failed_link_and_a_spam_report_are_shown_everywhere(node: Node, 
     report = "<report xmlns='urn:xmpp:reporting:1' reason='urn:xmpp:reporting:spam'><text>&lt;b&gt;pills\nforged</text></report>"
     ann.send(f"<iq type='set' id='b'><block xmlns='urn:xmpp:blocking'><item jid='eve@b.test'>{report}</item></block></iq>")
     await eventually(lambda: node.metric("xmpp_federation_spam_reports") == 1, "the report is stored")
+    assert node.metric('xmpp_federation_spent_quotas{senders="strangers"}') == 0
     said = xmpp(node, "federation reports")
     assert f"spam: eve@b.test, reported by ann@{DOMAIN}" in said and "\nforged" not in said
 

@@ -374,6 +374,23 @@ tests:
               summary: At least half of the active federation links of the XMPP cluster xmpp are failing.
               runbook_url: how-to/monitoring.md#xmppfederationlinksfail
 
+  # Strangers use up a quota, and an administrator blocks their domain.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x40}
+      - {series: 'xmpp_federation_spent_quotas{namespace="calls", xmpp_cluster="xmpp", instance="a", senders="strangers"}', values: 0x10 2x15 0x15}
+      - {series: 'xmpp_federation_spent_quotas{namespace="calls", xmpp_cluster="xmpp", instance="a", senders="contacts"}', values: 0x40}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: XmppFederationQuotaSpent}
+      - eval_time: 20m
+        alertname: XmppFederationQuotaSpent
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, senders: strangers, severity: warning}
+            exp_annotations:
+              summary: Remote strangers have used up a daily storage quota of the XMPP cluster xmpp.
+              runbook_url: how-to/monitoring.md#xmppfederationquotaspent
+      - {eval_time: 30m, alertname: XmppFederationQuotaSpent}
+
   # One server always refuses the domain. Then our certificate becomes invalid: new links bounce for five minutes, and old ones stay.
   - interval: 1m
     input_series:

@@ -200,6 +200,13 @@ groups:
         annotations:
           summary: More than a fifth of the active federation links of the XMPP cluster {{ $labels.xmpp_cluster }} have failed to authenticate ({{ $labels.cause }}).
           runbook_url: how-to/monitoring.md#xmppfederationauthenticationfails
+      - alert: XmppFederationQuotaSpent
+        expr: max by (namespace, xmpp_cluster, senders) (xmpp_federation_spent_quotas and ignoring (senders) xmpp_ready == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Remote {{ $labels.senders }} have used up a daily storage quota of the XMPP cluster {{ $labels.xmpp_cluster }}.
+          runbook_url: how-to/monitoring.md#xmppfederationquotaspent
       - alert: XmppWebhookBehind
         expr: max by (namespace, xmpp_cluster, application) (xmpp_webhook_oldest_event_age_seconds and ignoring (application) xmpp_ready == 1) > 300
         for: 5m

@@ -44,6 +44,8 @@ pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
+#[cfg(feature = "v0_5")]
+pub use self::federation::SpentQuota;
 pub use self::federation::{
     FederatedName, FederationLink, FederationPort, FederationStatus, LinkState,
 };

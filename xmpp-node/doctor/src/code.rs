@@ -123,6 +123,7 @@ codes! {
     FederationNameMissing = "federation_name_missing", "No certificate is valid for a domain, room service or bridge that federates.";
     FederationPrivateCa = "federation_private_ca", "The certificate of a name that federates is not from a CA that the system trusts.";
     FederationLinkFailing = "federation_link_failing", "The link to a remote server fails, and stanzas are queued for it.";
+    FederationQuotaSpent = "federation_quota_spent", "Remote strangers or contacts have used up a daily storage quota.";
     ServersRefused = "servers_refused", "A node rejected remote servers in the last 15 minutes because of a certificate, the policy, a stream error or a limit.";
     FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
     PushRefused = "push_refused", "Phones get no push notifications, because the settings do not allow their app server.";

@@ -2,7 +2,7 @@
 
 use xmpp_node_api::admin::{FederationMode, FederationTrial, TrialStep};
 use xmpp_node_api::status::{
-    ClientRefusal, ClientRefusalCause, FederatedName, FederationLink, FederationStatus,
+    ClientRefusal, ClientRefusalCause, FederatedName, FederationLink, FederationStatus, SpentQuota,
 };
 use xmpp_node_api::time::Timestamp;
 
@@ -42,6 +42,7 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         found.push(finding);
     }
     found.extend(status.refusals.iter().filter_map(refusal));
+    found.extend(status.spent_quotas.iter().map(quota));
     if status.spam_reports > 0 {
         let what = "users have reported spam or abuse";
         let finding = Finding::new(Code::SpamReported, Severity::Notice, "federation", what)
@@ -166,6 +167,38 @@ fn refusal(refusal: &ClientRefusal) -> Option<Finding> {
         since: Some(refusal.since),
         ..finding
     })
+}
+
+fn quota(quota: &SpentQuota) -> Finding {
+    let SpentQuota { used, limit, .. } = quota;
+    let kind = if quota.contacts {
+        "contacts"
+    } else {
+        "strangers"
+    };
+    let senders = match &quota.name {
+        None => format!("{kind} at all remote servers"),
+        Some(domain) if domain.starts_with("*.") && !domain.contains('@') => {
+            format!("{kind} at {domain}")
+        }
+        Some(jid) => format!("the remote contact {jid}"),
+    };
+    let what = format!(
+        "the daily storage quota of {senders} is used up, so messages are refused until 00:00 UTC"
+    );
+
+    let fix = Fix::new("if a domain sends only spam, free its part of the quota with ")
+        .and(plugin("federation block <domain>"))
+        .then("if the messages are wanted, raise the quota with ")
+        .and(Fix::either(
+            "`xmpp chat set --archive-daily-bytes <size>`",
+            "spec.chat.archiveDailySize of XmppCluster <cluster>",
+        ));
+    let object = format!("quota of {senders}");
+    Finding::new(Code::FederationQuotaSpent, Severity::Warning, object, what)
+        .seen(format!("stored today: {used} of {limit} bytes"))
+        .seen(format!("largest senders: {}", quota.largest.join(", ")))
+        .mended_by(fix)
 }
 
 fn link(link: &FederationLink, now: Timestamp) -> Finding {
@@ -352,6 +385,39 @@ mod tests {
                 .on_hosts
                 .contains("for a.test, rooms.a.test from")
         );
+    }
+
+    #[test]
+    fn a_spent_quota_names_its_senders_and_a_step_for_each_platform() {
+        for (contacts, name, senders) in [
+            (false, None, "strangers at all remote servers"),
+            (false, Some("*.b.test"), "strangers at *.b.test"),
+            (true, Some("*.b.test"), "contacts at *.b.test"),
+            (true, Some("eve@b.test"), "the remote contact eve@b.test"),
+        ] {
+            let found = found(FederationMode::Open, |status| {
+                status.spent_quotas.push(SpentQuota {
+                    contacts,
+                    name: name.map(str::to_owned),
+                    used: 99,
+                    limit: 100,
+                    largest: vec!["b.test".to_owned()],
+                });
+            });
+            assert_eq!(
+                kinds(&found),
+                [("federation_quota_spent", Severity::Warning)]
+            );
+            assert_eq!(found[0].object, format!("quota of {senders}"));
+            assert_eq!(found[0].evidence[1], "largest senders: b.test");
+            assert!(found[0].fix.on_hosts.contains("`xmpp federation block"));
+            assert!(
+                found[0]
+                    .fix
+                    .on_kubernetes
+                    .contains("spec.chat.archiveDailySize")
+            );
+        }
     }
 
     #[test]

@@ -48,6 +48,28 @@ pub struct FederationStatus {
     pub spam_reports: u64,
     /// Whether the cluster publishes an abuse address (XEP-0157).
     pub has_abuse_address: bool,
+    /// The daily storage quotas of remote senders that are used up: up to ten for strangers, and ten for contacts.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spent_quotas: Vec<SpentQuota>,
+}
+
+/// A daily storage quota of remote senders that refuses messages until 00:00 UTC.
+#[cfg(feature = "v0_5")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct SpentQuota {
+    /// Whether it applies to contacts of users and members of rooms. Otherwise it applies to strangers, and below level 7 to all senders.
+    pub contacts: bool,
+    /// The JID, or the domain with its subdomains as `*.example.org`. Absent for the quota of all remote servers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The bytes that count against the quota.
+    pub used: u64,
+    /// The quota in bytes.
+    pub limit: u64,
+    /// Up to ten domains of strangers or JIDs of contacts, those that have stored most first.
+    pub largest: Vec<String>,
 }
 
 /// A local name that remote servers may address.

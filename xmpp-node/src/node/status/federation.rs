@@ -6,11 +6,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{self, Mode};
-use xmpp_core::modules::{contact_addresses, spam_reports};
+use xmpp_core::modules::{contact_addresses, shares, spam_reports};
 use xmpp_core::router::{LinkFault, Route, Router, Session};
 use xmpp_node_api::admin::FederationMode;
 use xmpp_node_api::status::{
-    FederatedName, FederationLink, FederationPort, FederationStatus, LinkState, NodeId, QueueStatus,
+    FederatedName, FederationLink, FederationPort, FederationStatus, LinkState, NodeId,
+    QueueStatus, SpentQuota,
 };
 use xmpp_node_api::time::Timestamp;
 
@@ -84,6 +85,7 @@ impl Node {
             ..FederationStatus::default()
         };
         let now = Timestamp::now().unix_ms();
+        status.spent_quotas = spent_quotas(&router, now);
         for (_, session, route) in router.routes() {
             if let Some(failure) = &route.failure
                 && (is_failing(session, route) || now < failure.at + FAILED_MS)
@@ -190,6 +192,18 @@ fn names(router: &Router) -> Vec<FederatedName> {
             })
         });
     names.collect()
+}
+
+fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
+    let all = shares::spent_quotas(router, now).into_iter();
+    let all = all.map(|it| SpentQuota {
+        contacts: it.is_for_contacts,
+        name: it.name.as_deref().map(printable),
+        used: it.used,
+        limit: it.limit,
+        largest: it.largest.iter().map(|it| printable(it)).collect(),
+    });
+    all.collect()
 }
 
 /// A new connection does not end a failure: only a confirmed stanza does.

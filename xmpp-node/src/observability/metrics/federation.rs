@@ -110,6 +110,17 @@ impl Collector for FederationMetrics {
             ConstGauge::new(signed(*count))
                 .encode(family.encode_family(&[("cause", cause.as_str())])?)?;
         }
+        let help = "Daily storage quotas of remote strangers or contacts that are used up, counted up to ten.";
+        let mut family =
+            encoder.encode_descriptor("federation_spent_quotas", help, None, MetricType::Gauge)?;
+        for (senders, contacts) in [("strangers", false), ("contacts", true)] {
+            let spent = status
+                .spent_quotas
+                .iter()
+                .filter(|it| it.contacts == contacts);
+            ConstGauge::new(signed(spent.count() as u64))
+                .encode(family.encode_family(&[("senders", senders)])?)?;
+        }
         let help = "Failed connections to remote servers, by cause.";
         let mut family =
             encoder.encode_descriptor("federation_failures", help, None, MetricType::Counter)?;
