@@ -41,6 +41,17 @@ class Person(Stream):
 
     @classmethod
     async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None, presence: str = "") -> "Person":
+        self = await cls._authenticated(site, bare, at)
+        await self.bind(resource)
+        self.previd = await self.enable()
+        await self.get("<query xmlns='jabber:iq:roster'/>")
+        self.send(f"<presence>{presence}</presence>")
+        if not presence:
+            await self.presence_of(self.jid)
+        return self
+
+    @classmethod
+    async def _authenticated(cls, site: Site, bare: str, at: Host | None) -> "Person":
         name, _, domain = bare.partition("@")
         context = trusting(site.internet.ca)
         if domain != site.domain:
@@ -50,13 +61,14 @@ class Person(Stream):
         self.site, self.domain, self.bare, self.inbox, self.ids, self.answers = site, domain, bare, [], count(), {}
         self.listen()
         await self.prove(name, PASSWORD)
-        await self.bind(resource)
-        await self.enable()
-        await self.get("<query xmlns='jabber:iq:roster'/>")
-        self.send(f"<presence>{presence}</presence>")
-        if not presence:
-            await self.presence_of(self.jid)
         return self
+
+    async def resumed(self) -> "Person":
+        """The same session on a new stream."""
+        new = await self._authenticated(self.site, self.bare, None)
+        new.jid, new.previd = self.jid, self.previd
+        assert (answer := await new.resume(self.previd, self.handled)).tag == f"{{{SM}}}resumed", shown(answer)
+        return new
 
     async def expect(self, path: str, kind: str = "*", within: float = PATIENCE) -> Element:
         """Takes the first stanza of this kind in which the path finds something."""

@@ -2,7 +2,7 @@
 //! users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module that only answers IQs can go anywhere.
-//! Among the others, `erasure` must come first, `spam_reports` before `blocking`, `blocking` and `strangers` before all that deliver, `retraction` before `archive`, `archive` before `carbons`, `invitations` before `roster` and `disco`, `remote_presence` and `gateways` before `roster`, `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, `muc` and `shared_roster` before `groups`, and all that ask whether a leaving client was available must
+//! Among the others, `erasure` must come first, `spam_reports` before `blocking`, `remote_requests` directly after `blocking`, `blocking` and `strangers` before all that deliver, `retraction` before `archive`, `archive` before `carbons`, `invitations` before `roster` and `disco`, `remote_presence` and `gateways` before `roster`, `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, `muc` and `shared_roster` before `groups`, and all that ask whether a leaving client was available must
 //! come before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
@@ -12,12 +12,13 @@ modules! {
     erasure::Erasure(Command),
     spam_reports::SpamReports(Command),
     blocking::Blocking,
+    remote_requests::RemoteRequests,
     strangers::Strangers,
     retraction::Retractions(Command),
     archive::Archive(Command),
     carbons::Carbons,
     invitations::Invitations(Command),
-    remote_presence::RemotePresence,
+    remote_presence::RemotePresence(Command),
     gateways::Gateways(Command),
     roster::Rosters(Command),
     pep::Pep(Command),

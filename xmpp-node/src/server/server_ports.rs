@@ -10,7 +10,8 @@ use tokio::time::sleep;
 use tokio_util::sync::DropGuard;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
-use xmpp_core::modules::federation;
+use xmpp_core::modules::{federation, remote_presence};
+use xmpp_core::router::Level;
 use xmpp_node_api::status::FederationPort;
 
 use crate::connection::Welcome;
@@ -38,6 +39,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
     // Until then, the settings may be outdated.
     let _ = context.contact.watch().wait_for(|is_open| *is_open).await;
     let (mut listeners, mut displacing) = (Vec::new(), None);
+    let mut is_unreported = false;
     loop {
         settings.mark_unchanged();
         let is_serving = *welcome.borrow_and_update() == Welcome::Open;
@@ -56,17 +58,31 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
                 listener.status.error = Some(FederationPort::NOT_READY.to_owned());
             } else if listener.guard.is_none() {
                 listener.open(&node, &shared);
+                is_unreported |= listener.guard.is_some();
             }
         }
+        is_unreported = is_unreported && !report_opening(&node);
         node.federation
             .set_ports(listeners.iter().map(|it| it.status.clone()).collect());
         let has_failed = is_serving && listeners.iter().any(|it| it.guard.is_none());
         tokio::select! {
             _ = settings.changed() => {}
             _ = welcome.changed() => {}
-            () = sleep(RETRY), if has_failed => {}
+            () = sleep(RETRY), if has_failed || is_unreported => {}
         }
     }
+}
+
+/// Remote servers may have given up on stanzas while the port was closed, which only they know. Returns false if the level is too low,
+/// as after the restart for an upgrade.
+fn report_opening(node: &Node) -> bool {
+    let context = &node.streams;
+    let is_possible = context.applied.router().level() >= Level::REMOTE_CHECKS;
+    if is_possible {
+        let opened = remote_presence::Command::PortOpened(context.applied.run().node);
+        context.proposals.propose(&opened.into());
+    }
+    is_possible
 }
 
 fn closed(node: &Node) -> Vec<Listener> {

@@ -72,6 +72,12 @@ pub(crate) enum Event<'a> {
     },
     /// The server of a pair has confirmed a stanza: the first one of its route, or the first one after a failure.
     RemoteReached { local: &'a str, remote: &'a str },
+    /// A link of a pair has failed while stanzas waited for it. The route has not given up.
+    LinkFailed { local: &'a str, remote: &'a str },
+    /// The server of a pair has opened a stream.
+    RemoteConnected { local: &'a str, remote: &'a str },
+    /// A run of this node has ended, and with it the streams that other servers had opened to it.
+    NodeLost(u64),
     /// The federation policy may have opened or closed pairs, also some that have no route.
     FederationChanged,
     /// The session of a route has ended. That says nothing about the remote server.

@@ -15,7 +15,8 @@
 //! A message of type `error` from another server to a full address counts as one of type `normal`, also when a session ends.
 //!
 //! The traffic of a remote room that a client has joined has its own space in the queue, like private messages through local rooms. If
-//! that is full, the room gets `recipient-unavailable` and removes the client, which thus learns that it has missed something.
+//! that is full, the room gets `recipient-unavailable` and removes the client, which thus learns that it has missed something. The answers
+//! to the client's own requests use that space too: see `remote_requests`.
 //!
 //! The ledger counts a stanza that goes to several resources once. The further copies count as
 //! stanzas of the server's own.
@@ -31,7 +32,7 @@
 //! | a `headline`, a presence, a result, an error, a `groupchat` message of a remote room | is discarded |
 
 use super::offline::{self, Policy};
-use super::{carbons, presence};
+use super::{carbons, presence, remote_requests};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
@@ -133,11 +134,14 @@ fn to_client(
     if cx.is_route(sender) && is_room_traffic(cx, to, stanza) {
         return if cx.is_asleep(to) && stanza.is_chat_state() {
             Outcome::Discarded
-        } else if cx.forward(to, stanza) {
+        } else if remote_requests::deliver_answer(cx, to, stanza) || cx.forward(to, stanza) {
             Outcome::Queued
         } else {
             Outcome::Error(StanzaCondition::RecipientUnavailable)
         };
+    }
+    if cx.is_route(sender) && remote_requests::deliver_answer(cx, to, stanza) {
+        return Outcome::Queued;
     }
     if stanza.kind != Kind::Message {
         return cx.deliver(sender, to, stanza.clone());
@@ -195,6 +199,9 @@ fn to_all(
     };
     for other in others {
         cx.copy(*other, stanza.clone());
+    }
+    if cx.is_route(sender) && remote_requests::deliver_answer(cx, *first, stanza) {
+        return Outcome::Queued;
     }
     cx.deliver(sender, *first, stanza.clone())
 }

@@ -21,7 +21,8 @@ pub use self::settings::{
 };
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum, checksum_numbers,
+    Added, ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum,
+    checksum_numbers,
 };
 
 #[derive(Clone, Copy)]
@@ -40,6 +41,8 @@ pub(crate) struct State {
     was_enabled: bool,
     /// The room services that were just closed or removed, each with the time at which its routes end.
     closing: BTreeMap<String, u64>,
+    /// The same for the remote domains that had occupants when the policy excluded them, by room service.
+    closing_pairs: Added<{ Level::EXCLUDED_OCCUPANTS.0 }, BTreeMap<String, BTreeMap<String, u64>>>,
 }
 
 /// Changes the settings. If one change is refused, none is made.
@@ -78,6 +81,20 @@ pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
     replace(cx, new);
 }
 
+/// Lets a room service tell its occupants at a remote domain that they have left, although the policy has just closed that pair.
+pub(super) fn keep_closing(cx: &mut Effects<'_>, service: &str, remote: &str) {
+    let (level, end) = (cx.level(), cx.now() + CLOSING_TIME);
+    if is_closing(cx, service, remote) {
+        return;
+    }
+    cx.change_state(THIS, |it| {
+        if let Some(pairs) = it.closing_pairs.get_mut(level) {
+            let remotes = pairs.entry(service.to_owned()).or_default();
+            remotes.insert(remote.to_owned(), end);
+        }
+    });
+}
+
 fn replace(cx: &mut Effects<'_>, new: Settings) {
     if new == *settings(cx) {
         return;
@@ -94,6 +111,24 @@ fn replace(cx: &mut Effects<'_>, new: Settings) {
     });
 }
 
+impl State {
+    /// The times at which services and pairs are no longer closing.
+    fn closing_ends(&self) -> impl Iterator<Item = &u64> {
+        let pairs = self.closing_pairs.values().flat_map(BTreeMap::values);
+        self.closing.values().chain(pairs)
+    }
+
+    fn end_closing(&mut self, level: Level, now: u64) {
+        self.closing.retain(|_, end| *end > now);
+        if let Some(pairs) = self.closing_pairs.get_mut(level) {
+            pairs.retain(|_, remotes| {
+                remotes.retain(|_, end| *end > now);
+                !remotes.is_empty()
+            });
+        }
+    }
+}
+
 impl Stored for State {
     /// Only administrators add to it, within fixed limits.
     fn size(&self) -> u64 {
@@ -107,10 +142,7 @@ impl Stored for State {
                 self.checksum,
                 self.generation,
                 self.was_enabled.into(),
-                self.closing
-                    .values()
-                    .map(checksum)
-                    .fold(0, u64::wrapping_add),
+                self.closing_ends().map(checksum).fold(0, u64::wrapping_add),
             ]),
         }
     }
@@ -140,17 +172,17 @@ impl Module for Federation {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        let now = cx.now();
+        let (level, now) = (cx.level(), cx.now());
         if matches!(event, Event::Tick)
             && Self::deadline(cx.state(THIS)).is_some_and(|it| it <= now)
         {
-            cx.change_state(THIS, |it| it.closing.retain(|_, end| *end > now));
+            cx.change_state(THIS, |it| it.end_closing(level, now));
             cx.apply_federation_policy();
         }
     }
 
     fn deadline(state: &State) -> Option<u64> {
-        state.closing.values().min().copied()
+        state.closing_ends().min().copied()
     }
 
     fn digest_configuration(state: &State, digest: &mut Digest) {

@@ -4,24 +4,44 @@
 //! |---|---|---|
 //! | the route gives up, or the policy closes the pair | become unavailable | remove the client, with the status code 333 |
 //! | the server confirms a stanza again, or the policy opens the pair | get the client's presence, and are probed | are told that the client has left, unless it has asked to join again |
+//! | a shorter gap has ended | get the client's presence, and are probed; those that do not answer become unavailable | are pinged; one that has lost the client removes it, with the status code 333 |
 //!
-//! Rosters never change. `view` holds what one client has seen, and `pairs` finds and visits the clients of a pair.
+//! Rosters never change. `view` holds what one client has seen, `pairs` finds and visits the clients of a pair, and `checks` handles
+//! shorter gaps.
 //!
 //! Bounds: the budget of this module, and the share of a user in it. What does not fit is delivered all the same, but never corrected.
 
+mod checks;
 mod pairs;
 mod view;
 
-use super::{federation, presence, roster};
+use serde::{Deserialize, Serialize};
+
+use self::pairs::name_of;
+use super::{federation, presence, remote_requests, roster};
 use crate::jid::{BareJid, Jid};
-use crate::module::{Access, Envelope, Event, Module, NoCommand, Outcome};
-use crate::router::{Effects, Level, SessionId};
+use crate::module::{Access, Envelope, Event, Module, Outcome};
+use crate::router::{ConfigureError, Effects, Level, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
 #[derive(Clone, Copy)]
 pub(crate) struct RemotePresence(());
 
 const THIS: RemotePresence = RemotePresence(());
+
+/// Signs of a gap that only a node can see. They need [`Level::REMOTE_CHECKS`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// This node has opened a port for other servers, which could not connect before.
+    PortOpened(u64),
+    /// The incoming stream of a pair was cut, or its server has stopped.
+    StreamLost {
+        /// The local domain.
+        local: String,
+        /// The remote domain.
+        remote: String,
+    },
+}
 
 impl Module for RemotePresence {
     const SINCE: Level = Level::FEDERATION;
@@ -30,7 +50,7 @@ impl Module for RemotePresence {
     type State = pairs::Pairs;
     type User = ();
     type Session = view::View;
-    type Command = NoCommand;
+    type Command = Command;
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         if envelope.stanza.kind == Kind::Presence
@@ -49,8 +69,12 @@ impl Module for RemotePresence {
         user: BareJid<'_>,
     ) -> Option<Outcome> {
         let stanza = envelope.stanza;
-        if !envelope.origin.is_route() || stanza.kind != Kind::Presence {
+        if !envelope.origin.is_route() || stanza.kind == Kind::Message {
             return None;
+        }
+        if stanza.kind == Kind::Iq {
+            let client = *cx.account(user)?.sessions.get(to.resource()?)?;
+            return view::see_self_ping(cx, client, stanza);
         }
         let from = Jid::from_normalized(&stanza.from()?).ok()?;
         let clients = match to.resource() {
@@ -79,9 +103,26 @@ impl Module for RemotePresence {
             } => pairs::on_gone(cx, local, remote),
             Event::RemoteReached { local, remote } => pairs::on_reached(cx, local, remote),
             Event::FederationChanged => pairs::follow_policy(cx),
-            Event::Tick => pairs::tick(cx),
+            Event::LinkFailed { local, remote } => checks::on_gap(cx, &name_of(local, remote)),
+            Event::RemoteConnected { local, remote } => checks::on_connected(cx, local, remote),
+            Event::NodeLost(node) => checks::on_node_gap(cx, node),
+            Event::Tick => {
+                pairs::tick(cx);
+                checks::tick(cx);
+            }
             _ => {}
         }
+    }
+
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        if cx.level() < Level::REMOTE_CHECKS {
+            return Err(ConfigureError::LevelTooLow);
+        }
+        match command {
+            Command::PortOpened(node) => checks::on_node_gap(cx, node),
+            Command::StreamLost { local, remote } => checks::on_gap(cx, &name_of(&local, &remote)),
+        }
+        Ok(())
     }
 
     fn deadline(pairs: &pairs::Pairs) -> Option<u64> {
@@ -95,12 +136,15 @@ fn see_sent(cx: &mut Effects<'_>, client: SessionId, stanza: &RoutedStanza) -> O
     let user = jid.entity().filter(|_| stanza.stanza_type().is_none())?;
     if let Some(to) = stanza.to() {
         if cx.is_remote(domain_of(&to)) {
-            view::see_join(cx, (client, user), &Jid::from_normalized(&to).ok()?);
+            view::see_join(cx, (client, user), &Jid::from_normalized(&to).ok()?, stanza);
         }
     } else if presence::availability(cx, client).is_none() {
         let contacts = roster::contacts(cx, user, |jid, it| {
             (it.to || it.from) && cx.is_remote(domain_of(jid))
         });
+        if !contacts.is_empty() {
+            remote_requests::expect_presence(cx, client);
+        }
         for contact in contacts {
             view::watch(cx, (client, user), domain_of(&contact));
         }

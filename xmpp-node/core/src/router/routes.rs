@@ -9,6 +9,7 @@
 //! | `sending` | chooses the route of a stanza, and queues it |
 //! | `senders` | the turns of senders on a link, and their shares of the space |
 //! | `receiving` | stanzas from other servers |
+//! | `requests` | requests of clients that have waited, and their answers |
 //! | `link` | how nodes claim routes, and what follows from a failed link |
 //! | `failure` | the causes of failures, the back-off, and when a route gives up |
 //! | `trimming` | removes stanzas that will not be delivered |
@@ -19,6 +20,7 @@ mod bounces;
 mod failure;
 mod link;
 mod receiving;
+mod requests;
 mod senders;
 mod sending;
 mod table;

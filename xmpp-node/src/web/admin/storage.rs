@@ -98,6 +98,7 @@ fn label(module: &str) -> String {
         "presence" => "Presence",
         "private_xml" => "Private XML storage",
         "push" => "Push registrations",
+        "remote_requests" => "Requests to other servers",
         "remote_presence" => "Presence from other servers",
         "roster" => "Contacts",
         "shared_roster" => "Groups",

@@ -72,12 +72,15 @@ pub fn access(router: &Router, local: &str, remote: &str) -> Access {
     }
 }
 
-/// Whether a room service that was just closed may still tell the occupants at a remote domain that they have left. Nothing else
-/// passes, and the domain above the service must still federate with that server.
+/// Whether a room service may still tell the occupants at a remote domain that they have left. Nothing else passes. Either the pair was
+/// just closed, or the service was, and the domain above it still federates with that server.
 #[must_use]
 pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
-    router.state(THIS).closing.contains_key(local)
-        && access(router, router.domain_above(local), remote) == Access::Full
+    let state = router.state(THIS);
+    let pairs = state.closing_pairs.get(local);
+    pairs.is_some_and(|it| it.contains_key(remote)) && !router.is_domain_taken(remote)
+        || state.closing.contains_key(local)
+            && access(router, router.domain_above(local), remote) == Access::Full
 }
 
 /// The error and its text for an ordinary stanza of a pair; `None` if the pair has [`Access::Full`].

@@ -4,7 +4,7 @@
 //! full is told only of its own. Otherwise a thousand departures would cause a million stanzas at
 //! once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::broadcast::{
     Notice, broadcast_notice, broadcast_presence, occupant_id, sees_own_address, send_final_to_all,
@@ -17,6 +17,7 @@ use super::shared_nicks::take_client;
 use super::suspension::is_held;
 use super::{Occupant, Role, THIS, find_room, shares, stored_history};
 use crate::jid::{BareJid, Jid};
+use crate::modules::federation;
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
 use crate::stanza::{Kind, RoutedStanza};
@@ -72,16 +73,18 @@ pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Rou
 }
 
 /// Addresses leave the rooms that `is_chosen` accepts for them: those of a bridge whose last session is over, or of another server.
-/// All clients of a nick must be chosen alike. They are told only if there is a `reason`. Others do not get that, because it would
-/// reveal who is at another server.
+/// All clients of a nick must be chosen alike. They are told only if there is a `reason`, also if the policy has just closed their
+/// pair. Others do not get the reason, because it would reveal who is at another server.
 pub(super) fn leave_rooms_together(
     cx: &mut Effects<'_>,
     (code, reason): (Option<u16>, Option<&str>),
     is_chosen: impl Fn(&Router, &Jid, BareJid<'_>) -> bool,
 ) {
     let mut leaving: BTreeMap<(&str, &str), (Jid, Vec<Departure>)> = BTreeMap::new();
+    let mut told = BTreeSet::new();
     let places = cx.state(THIS).all_places();
-    for (_, room, nick) in places.filter(|(address, room, _)| is_chosen(cx, address, *room)) {
+    for (address, room, nick) in places.filter(|(address, room, _)| is_chosen(cx, address, *room)) {
+        told.extend(reason.map(|_| (room.domain().to_owned(), address.domain().to_owned())));
         let (_, together) = leaving
             .entry((room.domain(), room.local()))
             .or_insert_with(|| (room.to_jid(), Vec::new()));
@@ -93,7 +96,12 @@ pub(super) fn leave_rooms_together(
             ..Departure::default()
         });
     }
-    for (room, together) in leaving.into_values().collect::<Vec<_>>() {
+    let leaving: Vec<_> = leaving.into_values().collect();
+
+    for (service, remote) in told {
+        federation::keep_closing(cx, &service, &remote);
+    }
+    for (room, together) in leaving {
         if let Some(room) = room.entity() {
             remove_occupants(cx, room, together);
         }

@@ -10,21 +10,24 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::checks::{self, Checks};
 use super::{THIS, view};
 use crate::jid::Jid;
 use crate::module::Stored;
 use crate::modules::federation::{self, Access};
 use crate::ns;
-use crate::router::{ChecksumHasher, ChecksumInput, Effects, LargeMap, Router, SessionId};
+use crate::router::{
+    Added, ChecksumHasher, ChecksumInput, Effects, LargeMap, Level, Router, SessionId,
+};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
 /// The work of one tick, in JIDs.
-const TICK_WORK: usize = 4096;
+pub(super) const TICK_WORK: usize = 4096;
 /// What the visit of a client counts for, besides its JIDs.
-const VISIT_WORK: usize = 16;
+pub(super) const VISIT_WORK: usize = 16;
 /// How long visits wait for a busy route. Like all times here, it is in milliseconds.
-const PAUSE: u64 = 1000;
+pub(super) const PAUSE: u64 = 1000;
 /// The minimum and the maximum interval of pings.
 const RETRY_INTERVAL: (u64, u64) = (60_000, 15 * 60_000);
 const RETRY_PERIOD: u64 = 86_400_000;
@@ -35,15 +38,16 @@ pub(crate) struct Pairs {
     by_name: LargeMap<String, Pair>,
     clients: LargeMap<ClientKey, ()>,
     schedule: LargeMap<Due, ()>,
+    pub(super) checks: Added<{ Level::REMOTE_CHECKS.0 }, Checks>,
 }
 
 /// The name of a pair, and a client. `None` sorts before all clients, and is only used to search.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct ClientKey(String, Option<SessionId>);
 
-/// [`Pair::due`], and the name of that pair.
+/// The time at which something is due for a pair, and the name of that pair.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Due(u64, String);
+pub(super) struct Due(pub(super) u64, pub(super) String);
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Pair {
@@ -102,7 +106,12 @@ impl Pair {
 
 impl Pairs {
     pub(super) fn deadline(&self) -> Option<u64> {
-        self.schedule.iter().next().map(|(due, ())| due.0)
+        let own = self.schedule.iter().next().map(|(due, ())| due.0);
+        own.into_iter().chain(self.checks.deadline()).min()
+    }
+
+    pub(super) fn names(&self) -> Vec<String> {
+        self.by_name.iter().map(|(name, _)| name.clone()).collect()
     }
 
     fn first_due(&self, now: u64) -> Option<String> {
@@ -110,7 +119,7 @@ impl Pairs {
         (*time <= now).then(|| name.clone())
     }
 
-    fn client_after(&self, name: &str, cursor: Option<SessionId>) -> Option<SessionId> {
+    pub(super) fn client_after(&self, name: &str, cursor: Option<SessionId>) -> Option<SessionId> {
         let start = ClientKey(name.to_owned(), cursor);
         let (ClientKey(found, client), ()) = self.clients.after(&start).next()?;
         client.filter(|_| found == name)
@@ -137,7 +146,7 @@ impl Stored for Pairs {
     }
 
     fn checksum(&self) -> u64 {
-        self.by_name.checksum() ^ self.clients.checksum()
+        self.by_name.checksum() ^ self.clients.checksum() ^ self.checks.checksum()
     }
 }
 
@@ -165,20 +174,29 @@ pub(super) fn add_client(cx: &mut Effects<'_>, local: &str, remote: &str, client
     if !is_open(cx, &name) {
         new.status = Status::Closed;
     }
+    let is_new = !cx.state(THIS).by_name.contains_key(&name);
     cx.change_state(THIS, |pairs| {
-        if !pairs.by_name.contains_key(&name) {
+        if is_new {
             pairs.put(&name, Some(new));
         }
-        pairs.clients.insert(ClientKey(name, Some(client)), ());
+        pairs
+            .clients
+            .insert(ClientKey(name.clone(), Some(client)), ());
     });
+    if is_new {
+        checks::expect_stream(cx, &name);
+    }
 }
 
 pub(super) fn remove_client(cx: &mut Effects<'_>, local: &str, remote: &str, client: SessionId) {
-    let name = name_of(local, remote);
+    let (name, level) = (name_of(local, remote), cx.level());
     cx.change_state(THIS, |pairs| {
         pairs.clients.remove(&ClientKey(name.clone(), Some(client)));
         if pairs.client_after(&name, None).is_none() {
             pairs.put(&name, None);
+            if let Some(checks) = pairs.checks.get_mut(level) {
+                checks.remove(&name);
+            }
         }
     });
 }
@@ -241,29 +259,44 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let (mut pair, now, mut work) = (*cx.state(THIS).by_name.get(name)?, cx.now(), 0);
     let next = cx.state(THIS).client_after(name, pair.cursor);
     let route = cx.session(SessionId::of_route(local, remote));
-    let (stanzas, bytes) = route.map_or((0, 0), |it| (it.queue.len() as u64, it.queue.cost()));
-    let limits = cx.limits();
-    let is_busy = stanzas > u64::from(limits.queue_stanzas) / 8 || bytes > limits.queue_bytes / 8;
+    let is_idle = route.is_none_or(|it| it.queue.is_empty());
     match (pair.task, next) {
-        (Some(Task::Show), Some(_)) if is_busy => pair.due = Some(now + PAUSE),
+        (Some(Task::Show), Some(_)) if is_busy(cx, local, remote) => pair.due = Some(now + PAUSE),
         (Some(task), Some(client)) => {
             (pair.cursor, pair.due) = (next, Some(now));
             work = match task {
                 Task::Hide => view::hide(cx, client, remote, reason(pair.status)),
-                Task::Show => view::show(cx, client, remote),
+                Task::Show => {
+                    checks::expect_stream(cx, name);
+                    view::show(cx, client, remote)
+                }
             };
         }
         (Some(Task::Hide), None) if pair.status == Status::Reachable => pair.begin(Task::Show, now),
         (Some(_), None) => (pair.task, pair.cursor, pair.due) = (None, None, pair.next_ping(now)),
         (None, _) => {
             pair.due = pair.next_ping(now);
-            if stanzas == 0 {
+            if is_idle {
                 ping(cx, local, remote);
             }
         }
     }
     change(cx, name, |it, _| *it = pair);
     Some(work)
+}
+
+pub(super) fn is_busy(router: &Router, local: &str, remote: &str) -> bool {
+    let limits = router.limits();
+    let route = router.session(SessionId::of_route(local, remote));
+    route.is_some_and(|it| {
+        it.queue.len() as u64 > u64::from(limits.queue_stanzas) / 8
+            || it.queue.cost() > limits.queue_bytes / 8
+    })
+}
+
+pub(super) fn is_reachable(router: &Router, name: &str) -> bool {
+    let pair = router.state(THIS).by_name.get(name);
+    pair.is_some_and(|it| it.status == Status::Reachable)
 }
 
 const fn reason(status: Status) -> &'static str {
@@ -273,8 +306,8 @@ const fn reason(status: Status) -> &'static str {
     }
 }
 
-/// Only its confirmation matters, so nobody awaits the answer.
-fn ping(cx: &mut Effects<'_>, local: &str, remote: &str) {
+/// The route notes the confirmation and that the server was heard, so nobody awaits the answer.
+pub(super) fn ping(cx: &mut Effects<'_>, local: &str, remote: &str) {
     let attributes = [
         ("from", local),
         ("to", remote),
@@ -299,11 +332,11 @@ fn change(cx: &mut Effects<'_>, name: &str, change: impl FnOnce(&mut Pair, u64))
     }
 }
 
-fn is_open(router: &Router, name: &str) -> bool {
+pub(super) fn is_open(router: &Router, name: &str) -> bool {
     name.split_once('/')
         .is_some_and(|(local, remote)| federation::access(router, local, remote) == Access::Full)
 }
 
-fn name_of(local: &str, remote: &str) -> String {
+pub(super) fn name_of(local: &str, remote: &str) -> String {
     [local, "/", remote].concat()
 }

@@ -3,18 +3,21 @@
 //! Many clients ignore unavailable presence from a bare JID, so full JIDs are kept: up to [`RESOURCES`] for each contact. The bare JID
 //! stands for all further ones.
 
+mod inquiry;
+
 use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
 
-use super::{THIS, bare_of, domain_of, pairs};
+pub(super) use self::inquiry::{check, see_self_ping, sweep};
+use super::{THIS, bare_of, checks, domain_of, pairs};
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
 use crate::modules::federation::{self, Access};
-use crate::modules::{caps, presence, roster};
+use crate::modules::{caps, presence, push, remote_requests, roster};
 use crate::ns;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, SessionId, Shared,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, SessionId, Shared,
 };
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 use crate::xml::element;
@@ -49,9 +52,21 @@ enum Entry {
     Left,
     /// The same, and the client has asked to join again.
     Rejoining,
+    /// A [`Self::Contact`] that was probed after a gap, and has not answered.
+    Probed,
+    /// A [`Self::Joined`] nick that was pinged after a gap, without an answer so far.
+    Pinged,
 }
 
 impl Entry {
+    const fn is_contact(self) -> bool {
+        matches!(self, Self::Contact | Self::Probed)
+    }
+
+    const fn is_joined(self) -> bool {
+        matches!(self, Self::Joined | Self::Pinged)
+    }
+
     fn size(self, key: &str) -> u64 {
         let own = OVERHEAD + key.len() as u64;
         // A domain also pays for its part of the pairs.
@@ -118,20 +133,23 @@ pub(super) fn see_received(
                     put(cx, session, key_of(&nick), None);
                 }
                 add(cx, client, full, Entry::Joined);
+                checks::on_joined(cx, &pairs::name_of(user.domain(), from.domain()));
             }
         }
         None if roster::has_subscription(cx, user, bare) => {
             let known = of_bare(cx, session, bare);
-            if known.iter().all(|(jid, _)| jid != full) {
-                let jid = if known.len() < RESOURCES { full } else { bare };
-                add(cx, client, jid, Entry::Contact);
+            match known.iter().find(|(jid, _)| jid == full) {
+                Some((_, Entry::Probed)) => put(cx, session, key_of(full), Some(Entry::Contact)),
+                Some(_) => {}
+                None if known.len() < RESOURCES => add(cx, client, full, Entry::Contact),
+                None => add(cx, client, bare, Entry::Contact),
             }
         }
         Some("unavailable") => {
             for (jid, entry) in of_bare(cx, session, bare) {
                 let is_gone = match entry {
-                    Entry::Contact => jid == full || from.is_bare(),
-                    Entry::Joined => jid == full,
+                    Entry::Contact | Entry::Probed => jid == full || from.is_bare(),
+                    Entry::Joined | Entry::Pinged => jid == full,
                     Entry::Domain | Entry::Left | Entry::Rejoining => false,
                 };
                 if is_gone {
@@ -147,8 +165,17 @@ pub(super) fn see_received(
 }
 
 /// Follows a directed presence, by which a client may ask to join a room again.
-pub(super) fn see_join(cx: &mut Effects<'_>, (session, user): Client<'_>, to: &Jid) {
+pub(super) fn see_join(
+    cx: &mut Effects<'_>,
+    (session, user): Client<'_>,
+    to: &Jid,
+    stanza: &RoutedStanza,
+) {
     for (nick, entry) in of_bare(cx, session, to.bare_str()) {
+        // The answer to the ping says nothing about this later join.
+        if entry == Entry::Pinged && stanza.has_child("x", ns::MUC) {
+            put(cx, session, key_of(&nick), Some(Entry::Joined));
+        }
         if entry == Entry::Left
             && federation::access(cx, user.domain(), to.domain()) == Access::Full
         {
@@ -160,21 +187,17 @@ pub(super) fn see_join(cx: &mut Effects<'_>, (session, user): Client<'_>, to: &J
 
 /// Tells a client that all at a remote domain is gone. Returns the number of JIDs there.
 pub(super) fn hide(cx: &mut Effects<'_>, session: SessionId, remote: &str, reason: &str) -> usize {
-    let client = cx.jid_of(session);
-    let Some((client, user)) = client.as_ref().and_then(|it| Some((it, it.entity()?))) else {
+    let Some(client) = cx.jid_of(session) else {
         return 0;
     };
     let all = starting_with(cx, session, &format!("{remote}/"));
     for (jid, entry) in &all {
-        if *entry == Entry::Contact {
-            cx.send(session, presence_of("unavailable", jid, client.as_str()));
-            put(cx, session, key_of(jid), None);
-            // So that the contact gets the last items of PEP when it returns.
-            caps::forget_remote_client(cx, user, jid);
+        if entry.is_contact() {
+            hide_contact(cx, (session, &client), jid);
             continue;
         }
-        if *entry == Entry::Joined {
-            cx.send(session, removal(jid, client, reason));
+        if entry.is_joined() {
+            cx.send(session, removal(jid, &client, reason));
         }
         presence::forget_directed(cx, session, bare_of(jid));
         put(cx, session, key_of(jid), Some(Entry::Left));
@@ -190,14 +213,40 @@ pub(super) fn show(cx: &mut Effects<'_>, session: SessionId, remote: &str) -> us
     let all = starting_with(cx, session, &format!("{remote}/"));
     for (jid, entry) in &all {
         if *entry == Entry::Left {
-            presence::send_to(cx, jid, &presence_of("unavailable", client.as_str(), jid));
-            presence::forget_directed(cx, session, bare_of(jid));
+            leave(cx, (session, &client), jid);
         }
         if matches!(entry, Entry::Left | Entry::Rejoining) {
             put(cx, session, key_of(jid), None);
         }
     }
-    all.len() + presence::exchange_again(cx, (session, &client), |it| domain_of(it) == remote)
+    all.len() + exchange_presence(cx, (session, &client), remote)
+}
+
+/// Tells a room that a client has left which already knows that. A sleeping phone is woken, so that it can join again.
+fn leave(cx: &mut Effects<'_>, (session, client): (SessionId, &Jid), nick: &str) {
+    presence::send_to(cx, nick, &presence_of("unavailable", client.as_str(), nick));
+    presence::forget_directed(cx, session, bare_of(nick));
+    if cx.level() >= Level::REMOTE_CHECKS && cx.is_asleep(session) {
+        push::wake(cx, session);
+    }
+}
+
+fn hide_contact(cx: &mut Effects<'_>, (session, client): (SessionId, &Jid), jid: &str) {
+    cx.send(session, presence_of("unavailable", jid, client.as_str()));
+    put(cx, session, key_of(jid), None);
+    // So that the contact gets the last items of PEP when it returns.
+    if let Some(user) = client.entity() {
+        caps::forget_remote_client(cx, user, jid);
+    }
+}
+
+/// Returns the number of stanzas.
+fn exchange_presence(cx: &mut Effects<'_>, client: (SessionId, &Jid), remote: &str) -> usize {
+    let stanzas = presence::exchange_again(cx, client, |it| domain_of(it) == remote);
+    if stanzas > 0 {
+        remote_requests::expect_presence(cx, client.0);
+    }
+    stanzas
 }
 
 /// The presence by which a room removes an occupant because of a technical problem (XEP-0045, status code 333).

@@ -220,11 +220,10 @@ impl Router {
             return;
         };
         self.routes.history.totals.failures[cause as usize] += 1;
-        let given_up = route
-            .fail(cause, detail, node, context.stamp)
-            .then(|| route.local.clone());
+        let has_given_up = route.fail(cause, detail, node, context.stamp);
+        let local = route.local.clone();
         let error = (cause.condition(), cause.text());
-        if let Some(local) = given_up {
+        if has_given_up {
             let (local, remote) = (Some(local.as_str()), remote.as_str());
             // A room can return an error only in the name of an occupant that it still has.
             let items = self.take_routed(id, |_, _| true, context);
@@ -236,6 +235,11 @@ impl Router {
         } else {
             self.bound_repeats(id, cause, written, context);
             self.trim_route(id, error, context);
+            // Any sender can cause a rejection, and it shows that the server is there.
+            if cause != LinkFault::Rejected {
+                let (local, remote) = (local.as_str(), remote.as_str());
+                self.emit(Event::LinkFailed { local, remote }, context);
+            }
         }
     }
 

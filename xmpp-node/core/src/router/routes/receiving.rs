@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::domain_of;
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::Outcome;
+use crate::module::{Event, Outcome};
 use crate::modules::federation::{self, Access};
 use crate::router::entry::packing::{Packed, next_stanza};
 use crate::router::{
@@ -87,6 +87,9 @@ impl Router {
             context.events.push(ApplyEvent::RouteWaits);
         }
         let is_open = access != Access::Closed && self.hear(id, (at, count), context);
+        if access == Access::Full && count == 0 {
+            self.emit(Event::RemoteConnected { local, remote }, context);
+        }
         context.from_shared = false;
         self.ledger.accepted += u64::from(count);
         for _ in 0..count {

@@ -11,7 +11,7 @@ use crate::error::StanzaCondition;
 use crate::module::Event;
 use crate::modules::federation::{self, Access};
 use crate::router::sessions::queue::Gone;
-use crate::router::{ApplyEvent, Context, Effects, Item, Router, SessionId};
+use crate::router::{ApplyEvent, Context, Effects, Item, Level, Router, SessionId};
 use crate::stanza::Kind;
 
 /// How long an IQ waits. Clients give up on an answer earlier, and a late push notification is of no use.
@@ -162,6 +162,7 @@ impl Effects<'_> {
                 (id, access, federation::is_closing(router, local, remote))
             })
             .collect();
+        let mut closed = Vec::new();
         for (id, access, is_closing) in routes {
             // The change may have removed the cause of a failure.
             if let Some(route) = router.route_mut(id) {
@@ -180,12 +181,22 @@ impl Effects<'_> {
                 "the federation policy of this server has changed",
             );
             router.return_routed(id, &items, error, context);
-            if access == Access::Closed && !is_closing {
-                router.end_route(id, context);
+            match access == Access::Closed && !is_closing {
+                true if router.level >= Level::EXCLUDED_OCCUPANTS => closed.push(id),
+                true => router.end_route(id, context),
+                false => {}
             }
         }
         // A room can return an error only in the name of an occupant that it still has.
         router.emit(Event::FederationChanged, context);
+        // A route that a room has just used to tell its occupants keeps its link.
+        for id in closed {
+            let pair = router.sessions.get(&id);
+            let pair = pair.and_then(|it| Some((&it.route()?.local, it.name.as_str())));
+            if !pair.is_some_and(|(local, remote)| federation::is_closing(router, local, remote)) {
+                router.end_route(id, context);
+            }
+        }
         context
             .events
             .extend([ApplyEvent::FederationChanged, ApplyEvent::RouteWaits]);

@@ -270,6 +270,7 @@ impl Router {
 
     pub(crate) fn detach_node(&mut self, at: NodeRun, context: &mut Context) {
         self.forget_receivers(|it| it == at);
+        self.emit(Event::NodeLost(at.node), context);
         let waiting: Vec<SessionId> = self.contested.iter().copied().collect();
         for id in waiting {
             let newcomer = self.sessions.get(&id).and_then(|session| session.newcomer);

@@ -35,7 +35,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("presence", "blocking roster"),
     ("last_activity", "erasure presence roster"),
     ("caps", "presence roster"),
-    ("remote_presence", "caps federation presence roster"),
+    ("remote_requests", "federation roster"),
     ("strangers", "blocking federation presence roster"),
     ("incarnation", "roster store"),
     ("offload", "store"),
@@ -43,7 +43,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "offline",
         "carbons incarnation offload presence store strangers",
     ),
-    ("delivery", "carbons offline presence"),
+    ("delivery", "carbons offline presence remote_requests"),
     (
         "muc",
         "blocking carbons disco erasure federation incarnation offload presence store",
@@ -51,6 +51,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("jitsi", "disco federation muc"),
     ("push", "accounts blocking federation muc presence"),
     ("sleep", "presence push roster"),
+    (
+        "remote_presence",
+        "caps federation presence push remote_requests roster",
+    ),
     ("archive", "erasure muc offload roster store"),
     (
         "pep",

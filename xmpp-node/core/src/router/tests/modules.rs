@@ -96,6 +96,11 @@ fn used() -> Place {
     events::subscribe(&mut place.harness, "events", "message.*", &[]);
     let trim = crate::modules::store::Command::Trim(u64::MAX);
     place.harness.propose(1, &trim.into());
+    // The last of these joins waits.
+    for number in 0..5 {
+        let join = format!("<x xmlns='{}'/>", ns::MUC);
+        place.presence("ann", &format!("r{number}@rooms.remote.test/a"), &join);
+    }
     place.forget();
     place
 }

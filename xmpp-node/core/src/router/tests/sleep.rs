@@ -102,6 +102,35 @@ pub(super) fn use_sleep(harness: &mut Harness) {
 }
 
 #[test]
+fn a_phone_is_woken_when_a_remote_room_has_lost_it() {
+    const NICK: &str = "den@remote.test/bob";
+    let (mut phone, to) = (Phone::new(), full("bob"));
+    phone.0.harness.federate();
+    phone
+        .0
+        .presence("bob", NICK, &format!("<x xmlns='{}'/>", ns::MUC));
+    let own = format!("<x xmlns='{}'><status code='110'/></x>", ns::MUC_USER);
+    phone.0.harness.receive(&[&format!(
+        "<presence from='{NICK}' to='{to}'>{own}</presence>"
+    )]);
+    phone.detach(DEFAULT_DETACH_SECONDS);
+
+    phone.wait(60);
+    phone.0.harness.receive_on(1, (DOMAIN, "remote.test"), &[]);
+    phone.wait(1);
+    assert_eq!(phone.notifications(), 0);
+
+    let error = format!(
+        "<error type='cancel'><not-acceptable xmlns='{}'/></error>",
+        ns::STANZA_ERRORS
+    );
+    let answer =
+        format!("<iq from='{NICK}' to='{to}' type='error' id='server-self-ping'>{error}</iq>");
+    phone.0.harness.receive(&[&answer]);
+    assert_eq!((phone.is_asleep(), phone.notifications()), (true, 1));
+}
+
+#[test]
 fn a_phone_stays_in_its_room_for_days_and_is_woken_before_its_session_ends() {
     let mut phone = Phone::asleep();
     let h = phone.0.harness.session(session("bob")).handled();

@@ -225,3 +225,56 @@ fn many_clients_are_visited_in_several_ticks_and_their_probes_wait_for_the_route
         assert_eq!(routed(&mut place).len(), probes);
     }
 }
+
+#[test]
+fn presence_is_exchanged_after_a_gap_and_a_contact_that_does_not_answer_becomes_unavailable() {
+    let mut place = with_contact();
+    let laptop = format!("{FAR}/laptop");
+    receive(&mut place, "presence", &laptop, ANN, ">");
+    seen(&mut place);
+
+    let down = Command::NodeDown { node: 1, run: 1 };
+    place.harness.propose(2, &down);
+    assert_eq!(sent(&mut place), ping());
+    place.harness.wait(1);
+    receive(
+        &mut place,
+        "iq",
+        REMOTE,
+        DOMAIN,
+        "type='result' id='reachable'>",
+    );
+    place.harness.wait(1);
+    assert_eq!(sent(&mut place), exchange());
+    assert_eq!(seen(&mut place), NOTHING);
+
+    receive(&mut place, "presence", &laptop, ANN, ">");
+    assert_eq!(seen(&mut place).len(), 1);
+    place.harness.wait(30);
+    assert_eq!(seen(&mut place), [gone(FAR_PHONE)]);
+    place.harness.wait(86_400);
+    assert_eq!(
+        sent(&mut place),
+        NOTHING,
+        "only rooms are checked without a cause"
+    );
+}
+
+#[test]
+fn the_presence_that_a_login_asks_for_leaves_space_for_the_messages_of_that_server() {
+    let mut place = federated_with(Limits {
+        queue_stanzas: 40,
+        ..Limits::default()
+    });
+    befriend(&mut place);
+    log_in_again(&mut place);
+    routed(&mut place);
+    got(&mut place, "ann");
+
+    for number in 0..30 {
+        receive(&mut place, "presence", &format!("{FAR}/{number}"), ANN, ">");
+    }
+    receive(&mut place, "message", FAR_PHONE, &full("ann"), BODY);
+    assert_eq!(sent(&mut place), NOTHING);
+    assert_eq!(seen(&mut place).len(), 31);
+}

@@ -1,5 +1,8 @@
 //! Our users in the rooms of other servers.
 
+mod gaps;
+mod requests;
+
 use super::*;
 use crate::modules::federation::Change;
 
@@ -87,6 +90,8 @@ fn a_client_stays_while_it_can_resume_and_leaves_once_with_its_session() {
 #[test]
 fn a_remote_room_takes_no_space_from_personal_messages_and_removes_a_client_that_misses_one() {
     let mut place = Place::in_remote_room(20);
+    // The join is no longer open.
+    place.harness.wait(30);
     for _ in 0..20 {
         place.hear_in_den("eve", "groupchat", "talk");
     }

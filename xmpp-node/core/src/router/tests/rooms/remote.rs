@@ -287,7 +287,7 @@ fn occupants_leave_when_their_route_gives_up_or_the_policy_closes() {
             place.harness.change_federation(vec![block]);
         },
     ];
-    for cause in causes {
+    for (cause, told) in causes.into_iter().zip([0, 2]) {
         let mut place = Place::with_remote(&[EVE, LAPTOP, ZOE]);
         place.ask("ann", "get", &format!("{ROOM}/eve"), PING);
         cause(&mut place);
@@ -299,7 +299,7 @@ fn occupants_leave_when_their_route_gives_up_or_the_policy_closes() {
         let heard = place.heard("ann");
         assert!(heard[0].starts_with("eve!"), "{heard:?}");
         assert_eq!(heard[1..], [format!("-eve none none {LAPTOP} 333")]);
-        assert!(place.routed(REMOTE).is_empty());
+        assert_eq!(place.routed(REMOTE).len(), told);
         place.set_open(false);
         assert_eq!(place.nicks(), ["ann"]);
     }

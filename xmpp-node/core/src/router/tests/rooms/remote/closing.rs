@@ -44,6 +44,46 @@ fn the_occupants_of_a_removed_service_are_told_of_its_shutdown() {
 }
 
 #[test]
+fn the_occupants_of_an_excluded_server_are_told_and_nothing_else_passes() {
+    for change in [
+        Change::Block(REMOTE.to_owned(), true),
+        Change::Mode(DOMAIN.to_owned(), Mode::List),
+        Change::Mode(DOMAIN.to_owned(), Mode::Off),
+    ] {
+        let mut place = Place::with_remote(&[EVE]);
+        place.chat("ann", "queued");
+        place.harness.change_federation(vec![change]);
+        assert_eq!(place.nicks(), ["ann"]);
+        let router = &place.harness.router;
+        assert_eq!(restored(&snapshot(router)).expect("whole"), *router);
+        assert_eq!(
+            router.admits_remote(ROOMS, REMOTE),
+            Err(Inadmissible::Closed)
+        );
+
+        place.arrive(MAX);
+        place.chat("ann", "later");
+        let last = "'This room is now closed to your server' 110 333";
+        assert_eq!(
+            place.routed(REMOTE),
+            [format!("{EVE} -eve none none {EVE} {last}")]
+        );
+
+        place.harness.wait(60);
+        assert_eq!(place.harness.router.route_count(), 0);
+        assert_eq!(place.harness.router.deadline(), None);
+    }
+}
+
+#[test]
+fn an_excluded_server_gets_nothing_at_level_6() {
+    let mut place = Place::with_remote(&[EVE]).at_level(Level(6));
+    let block = Change::Block(REMOTE.to_owned(), true);
+    place.harness.change_federation(vec![block]);
+    assert_eq!(place.harness.router.route_count(), 0);
+}
+
+#[test]
 fn a_server_with_which_the_domain_does_not_federate_gets_nothing() {
     for change in [
         Change::Block(REMOTE.to_owned(), true),
