@@ -24,7 +24,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("spam_reports", ""),
     ("blocking", ""),
     ("carbons", ""),
-    ("shares", ""),
+    ("shares", "federation"),
     ("store", "shares"),
     ("erasure", "store"),
     ("accounts", "erasure"),
@@ -116,6 +116,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/sessions/clients", "sleep"),
     ("router/shares", "federation shares"),
     ("router/shares/report", "shares store upload"),
+    ("router/shares/tally", "federation"),
     ("router/users", "incarnation"),
     ("router/users/offline", "offline"),
 ];
