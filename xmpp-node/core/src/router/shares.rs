@@ -18,14 +18,15 @@
 
 mod queues;
 mod report;
+mod shortage;
 mod strangers;
 mod tally;
 
 use std::cell::{Cell, OnceCell};
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::shortage::Shortage;
 pub(crate) use self::tally::{Leases, Tally};
 use super::{Budget, Effects, Level, Router, SessionId, SessionKind, User};
 use crate::error::StanzaCondition;
@@ -94,33 +95,6 @@ pub(crate) struct Pool {
 pub(crate) struct Held {
     pub(crate) own: u64,
     pub(crate) domain: u64,
-}
-
-/// The limit for which a stanza is refused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Shortage {
-    /// The pool with this name is full, except perhaps for its reserve.
-    Full(&'static str),
-    /// Whose share of which pool is used up.
-    Share(&'static str, &'static str),
-    /// Another limit, with the whole text.
-    Limit(&'static str),
-}
-
-impl fmt::Display for Shortage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Full(pool @ ("roster" | "pep" | "muc" | "rooms")) => write!(
-                f,
-                "The budget `{pool}` of the server is full; an administrator can raise it, or the expected number of users"
-            ),
-            Self::Full(pool) => write!(f, "The budget `{pool}` of the server is full"),
-            Self::Share(who, pool) => {
-                write!(f, "The share of {who} in the budget `{pool}` is used up")
-            }
-            Self::Limit(text) => f.write_str(text),
-        }
-    }
 }
 
 /// What is known of the stanza that is being applied. It is empty for commands, and below level 6.
