@@ -144,16 +144,16 @@ class Internet:
         return files
 
     @contextmanager
-    def cut(self, hosts: Iterable[Host], ports: Iterable[int] = (), reset: bool = False) -> Iterator[None]:
+    def cut(self, hosts: Iterable[Host], ports: Iterable[int] = (), reset: bool = False, deaf: bool = False) -> Iterator[None]:
         """Drops the packets of these hosts, or only those of TCP connections with one of `ports` at either end.
 
         With `reset`, the hosts abort those connections before the cut ends: what was under way is lost, and the other end gets a
-        reset when it next sends.
+        reset when it next sends. With `deaf`, the packets that the hosts send still arrive.
         """
         hosts, ports = list(hosts), ", ".join(map(str, ports))
         matches = [f"tcp {end} {{ {ports} }}" for end in ("sport", "dport")] if ports else [""]
         # A packet that is dropped on its way out through `output` would be reported to the sender.
-        chains = {"ingress": "ingress device a", "egress": "egress device a"}
+        chains = {name: f"{name} device a" for name in (["ingress"] if deaf else ["ingress", "egress"])}
         rules = "".join(f"{match} drop\n" for match in matches)
         table = "".join(f"chain {name} {{\ntype filter hook {hook} priority 0\n{rules}}}\n" for name, hook in chains.items())
         for host in hosts:

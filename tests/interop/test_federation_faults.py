@@ -1,4 +1,7 @@
-"""No acknowledged message for another server is lost, bounced or reordered when links and nodes fail, and no server delays another."""
+"""No acknowledged message for another server is lost, bounced or reordered when links and nodes fail, and no server delays another.
+
+The table of losses and duplicates in README.md rests on these tests.
+"""
 
 import asyncio
 import signal
@@ -136,14 +139,45 @@ async def test_nothing_is_lost_when_the_links_are_cut(world: World, seconds: int
         assert [flow.duplicates for flow in flows] == [0] * len(flows), "the connections have survived"
 
 
+async def test_a_message_whose_confirmation_is_lost_arrives_again_with_its_id(world: World) -> None:
+    flows = await flows_of(world, 1, inward=False)
+    async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset=True, deaf=True)):
+        sent = [flow.sender.write(flow.recipient.jid, "twice") for flow in flows]
+        first = [(await flow.recipient.read("twice")).get("id") for flow in flows]
+
+    second = [(await flow.recipient.read("twice")).get("id") for flow in flows]
+    assert first == second == sent
+
+
+async def gets_through(sender: Person, recipient: Person) -> None:
+    """The peers lose or bounce what they send while they notice that a link has gone."""
+    text = new_name()
+    async with asyncio.timeout(PATIENCE):
+        while not await recipient.has(f"{{*}}body[.='{text}']"):
+            sender.write(recipient.jid, text)
+            await asyncio.sleep(0.2)
+
+
 async def reaches_us(world: World, at: Host) -> None:
-    """The peers lose or bounce what they send while they notice that a node has gone."""
     ann = await Person.new(world.ours, at=at)
     for bob in await world.namesakes("prosody", "ejabberd"):
-        async with asyncio.timeout(PATIENCE):
-            while not await ann.has(f".[@from='{bob.jid}']"):
-                bob.write(ann.jid, "anybody there?")
-                await asyncio.sleep(0.2)
+        await gets_through(bob, ann)
+
+
+async def test_prosody_bounces_and_ejabberd_loses_what_it_writes_to_a_broken_link(world: World) -> None:
+    ann, *senders = await world.namesakes("ours", "prosody", "ejabberd")
+    for sender in senders:
+        await gets_through(sender, ann)
+
+    async with in_thread(world.internet.cut(world.ours.hosts, S2S, reset=True)):
+        sent = [f".[@id='{sender.write(ann.jid, 'under way')}']" for sender in senders]
+        for sender in senders:
+            await sender.ping(sender.domain)
+
+    for sender in senders:
+        await gets_through(sender, ann)
+    assert not await ann.has("{*}body[.='under way']")
+    assert [await sender.has(f"{path}[@type='error']") for sender, path in zip(senders, sent, strict=True)] == [True, False]
 
 
 @pytest.mark.parametrize("count", [MESSAGES // 3 + 1, pytest.param(MESSAGES, marks=pytest.mark.slow)])
