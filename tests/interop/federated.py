@@ -26,7 +26,7 @@ RELEASES = ["stable", pytest.param("backports", marks=pytest.mark.slow)]
 class World:
     """Both peers have the further domains `direct-` (only direct TLS) and `modern-` (a certificate without the client usage).
 
-    Prosody also has `plain.test` without SRV records, and three domains with bad certificates.
+    Prosody also has `plain.test` without SRV records, a domain in A-labels, and three domains with bad certificates.
     """
 
     def __init__(self, internet: Internet, release: str, twin_size: int) -> None:
@@ -52,6 +52,7 @@ class World:
             # The target of its SRV record, which must not count.
             misnamed=issue("prosody.hosting.test"),
             untrusted=issue("untrusted.test", authority=Authority(self.internet.directory, "private-ca")),
+            **{"xn--bcher-kva": issue("xn--bcher-kva.test")},
         )
 
     @cached_property

@@ -16,7 +16,9 @@ from pathlib import Path
 import pytest
 
 from harness import CEILING, DOMAIN, SASL, TOLERANT, Authority, Cluster, Harness, Node, Stream, eventually, trusting
-from raw_client.protocol import SM, STANZA_ERRORS, STREAMS
+from polling import BIND, Answer, Session
+from raw_client.protocol import SM, STANZA_ERRORS, STREAMS, auth
+from test_websocket import dial
 
 REMOTE = "remote.test"
 ANN = f"ann@{DOMAIN}"
@@ -148,7 +150,7 @@ async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness: H
         for text, condition in [
             ("<message></iq>", "not-well-formed"),
             ("<!-- -->", "restricted-xml"),
-            (message("<body>" + "x" * 530_000), "policy-violation"),
+            (message("<body>" + "x" * 1_050_000), "policy-violation"),
             (message("<body>forged</body>", source=DOMAIN), "invalid-from"),
         ]:
             stream = await ours.authenticated(pair)
@@ -172,13 +174,54 @@ async def test_bad_input_ends_only_its_stream_and_the_status_says_why(harness: H
 
         forged = f"<stanza-id xmlns='urn:xmpp:sid:0' by='{ANN}' id='forged'/>"
         async with ours.receiving(pair) as link:
-            healthy.send(message(f"<body>{'x' * 300_000}</body>", "large") + message(f"<body xmlns='jabber:server'>hi</body>{forged}"))
+            healthy.send(message(f"<body>{'x' * 530_000}</body>", "large") + message(f"<body xmlns='jabber:server'>hi</body>{forged}"))
             assert await acknowledged(healthy, 2) == 2
             received = await ann.next()
             assert received.findtext("{jabber:client}body") == "hi" and all(it.get("id") != "forged" for it in received)
             reader, _ = await asyncio.wait_for(link, CEILING)
-            bounce = (await asyncio.wait_for(reader.readuntil(b"</message>"), CEILING)).decode()
-            assert "id='large'" in bounce and f"<policy-violation xmlns='{STANZA_ERRORS}'" in bounce
+            # The first is for the message that has ended its stream.
+            for identity in "m", "large":
+                bounce = (await asyncio.wait_for(reader.readuntil(b"</message>"), CEILING)).decode()
+                assert f"id='{identity}'" in bounce and f"<policy-violation xmlns='{STANZA_ERRORS}'" in bounce
+
+
+async def test_a_large_answer_reaches_each_transport_and_a_larger_one_becomes_an_error(harness: Harness) -> None:
+    def result(to: str, size: int) -> str:
+        return f"<iq type='result' id='{size}' from='{REMOTE}' to='{to}'><x xmlns='urn:example:x'>{'x' * size}</x></iq>"
+
+    plain, large = auth("PLAIN", "\0ann\0correct horse"), 524_000
+
+    class User(Session):
+        async def authenticate(self) -> Answer:
+            return await self.post(self.next(plain))
+
+    async with site(harness, "[clients]\nplain = true") as ours:
+        ours.enable()
+        ann, remote = await ours.ann(), await ours.authenticated(ours.issue())
+        remote.send(result(f"{ANN}/desk", large))
+        assert len((await ann.next())[0].text) == large
+
+        polling = await User(ours.node.ca, DOMAIN, [ours.node.websocket]).log_in()
+        remote.send(result(polling.jid, large))
+        assert len((await polling.post(polling.next())).body.findtext(".//{urn:example:x}x")) == large
+
+        async with await dial(ours.node, ours.node.websocket) as browser, asyncio.timeout(CEILING):
+            opening = f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{DOMAIN}' version='1.0'/>"
+            for text, wanted in (opening, "PLAIN"), (plain, "<success"), (opening, "xmpp-bind"), (BIND, "<jid>"):
+                await browser.send(text)
+                while wanted not in (answer := await browser.recv()):
+                    pass
+            remote.send(result(re.search("<jid>(.*)</jid>", answer)[1], large))
+            assert "x" * large in await browser.recv()
+
+        # The second answer is too long to be read, and ends the stream.
+        for size in 530_000, 1_050_000:
+            remote.send(result(f"{ANN}/desk", size))
+            error = await ann.next()
+            assert (error.get("id"), error.get("from"), error.get("type")) == (str(size), REMOTE, "error")
+            assert error.find(f".//{{{STANZA_ERRORS}}}policy-violation") is not None
+        assert await remote.error() == "policy-violation"
+        assert ours.node.metric('xmpp_remote_dropped_total{cause="replaced"}') == 2
 
 
 async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(harness: Harness) -> None:

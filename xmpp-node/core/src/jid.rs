@@ -4,6 +4,7 @@
 //! byte. This module does not know which addresses are served.
 
 mod bare;
+mod foreign;
 mod nodeprep;
 mod parts;
 mod precis;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub use self::bare::BareJid;
 pub(crate) use self::bare::JidMap;
 pub use self::nodeprep::{changed_by_nodeprep, nodeprep};
+pub(crate) use self::nodeprep::{other_spellings, resourceprep};
 pub(crate) use self::url::percent_encoded;
 pub use self::url::url_localpart;
 
@@ -49,6 +51,30 @@ impl Jid {
         let local = local.map(parts::local).transpose()?;
         let domain = parts::domain(domain)?;
         let resource = resource.map(parts::resource).transpose()?;
+        Ok(Self::join(local.as_deref(), &domain, resource.as_deref()))
+    }
+
+    /// Reads and normalises an address at another server, which may follow RFC 6122: see `foreign`.
+    ///
+    /// # Errors
+    /// [`JidError`] names the part that neither standard allows.
+    pub fn parse_foreign(text: &str) -> Result<Self, JidError> {
+        Self::parse_for(text, |_| false)
+    }
+
+    /// [`Self::parse`] for an address at a domain that `is_own` accepts, and [`Self::parse_foreign`] for any other.
+    ///
+    /// # Errors
+    /// [`JidError`] names the part that is not valid.
+    pub fn parse_for(text: &str, is_own: impl Fn(&str) -> bool) -> Result<Self, JidError> {
+        let (local, domain, resource) = split(text);
+        let domain = parts::domain(domain)?;
+        if is_own(&domain) {
+            return Self::parse(text);
+        }
+
+        let local = local.map(foreign::local).transpose()?;
+        let resource = resource.map(foreign::resource).transpose()?;
         Ok(Self::join(local.as_deref(), &domain, resource.as_deref()))
     }
 

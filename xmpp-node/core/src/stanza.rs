@@ -14,6 +14,7 @@ mod password;
 mod routed;
 mod server;
 mod uptime;
+mod withheld;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -192,6 +193,34 @@ impl Stanza {
         }
         let fault = self.from_fault.or(self.to_fault);
         fault.map(|_| StanzaCondition::JidMalformed)
+    }
+
+    /// Reads `from` again, as the address of another server.
+    pub fn read_foreign_sender(&mut self) {
+        if let Some(jid) = self.foreign("from", (&self.from, self.from_fault), |_| false) {
+            (self.from, self.from_fault) = (Some(jid), None);
+        }
+    }
+
+    /// Reads `to` again, as the address of another server unless `is_own` accepts its domain.
+    pub fn read_foreign_recipient(&mut self, is_own: impl Fn(&str) -> bool) {
+        if let Some(jid) = self.foreign("to", (&self.to, self.to_fault), is_own) {
+            (self.to, self.to_fault) = (Some(jid), None);
+        }
+    }
+
+    /// The address in an attribute, if the rules for other servers may give another result than RFC 7622 has given.
+    fn foreign(
+        &self,
+        name: &str,
+        (jid, fault): (&Option<Jid>, Option<JidError>),
+        is_own: impl Fn(&str) -> bool,
+    ) -> Option<Jid> {
+        if fault.is_none() && jid.as_ref()?.as_str().is_ascii() {
+            return None;
+        }
+        let tag = TagReader::new(checked(&self.tag)).ok()?;
+        Jid::parse_for(&tag.find(|it| it.is(name))?.value(), is_own).ok()
     }
 
     /// The `id`, unescaped.

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use tracing::debug;
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::jid::Jid;
-use xmpp_core::router::{Command, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, Router, SessionId, StanzaPacker};
 use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
@@ -156,6 +156,25 @@ impl Bound {
         news.then_some(Input::Accepted(accepted))
     }
 
+    /// Reads the addresses of a stanza that may be other servers', and returns its error. The stream machines know no domains.
+    fn read_addresses(
+        &self,
+        router: &Router,
+        stanza: &mut Stanza,
+        mut reject: Option<StanzaCondition>,
+    ) -> Option<StanzaCondition> {
+        let is_own = |domain: &str| router.is_domain_taken(domain);
+        stanza.read_foreign_recipient(is_own);
+        if reject == Some(StanzaCondition::JidMalformed) {
+            reject = stanza.reject();
+        }
+
+        match (reject, self.name.local()) {
+            (None, Some(_)) => stanza.normalise_contacts(is_own).err(),
+            _ => reject,
+        }
+    }
+
     /// Takes a stanza that was read, for the domain `to`. It is answered by an error if there is a `reject`.
     pub(super) fn push(
         &mut self,
@@ -164,20 +183,25 @@ impl Bound {
         to: &str,
         mut reject: Option<StanzaCondition>,
     ) {
+        let router = context.applied.router();
+        reject = self.read_addresses(&router, &mut stanza, reject);
+        drop(router);
+
         let derivation = self.take_password(context, &mut stanza, &mut reject);
         context.put_invitation_ticket(&self.name, &mut stanza);
         let router = context.applied.router();
         xmpp_core::modules::invitations::hide_tokens(&router, &mut stanza);
         // An invalid recipient has no domain yet.
         let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
+        let is_own = |domain: &str| router.is_domain_taken(domain);
         if to.is_empty() || has_rooms(to) {
-            let invalid = stanza.normalise_for_rooms(has_rooms).err();
+            let invalid = stanza.normalise_for_rooms(has_rooms, is_own).err();
             reject = reject.or(invalid);
         }
         // The bridge may become a gateway before the stanza is applied.
         if self.name.local().is_none() && router.is_local(to) {
             let invalid = stanza
-                .normalise_privileged(|domain| router.is_local(domain))
+                .normalise_privileged(|domain| router.is_local(domain), is_own)
                 .err();
             reject = reject.or(invalid);
         }

@@ -12,7 +12,7 @@
 //!
 //! | Kept for a stream | Bound |
 //! |---|---|
-//! | input | one stanza of [`READ_STANZA_BYTES`] (64 KiB before the peer has authenticated) and one read |
+//! | input | one stanza of [`readable_bytes`] (64 KiB before the peer has authenticated) and one read |
 //! | output | [`UNREAD_BYTES`] and one answer |
 //! | stanzas that are not yet accepted | the window of a session |
 
@@ -30,6 +30,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tracing::debug;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
+use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
 
 pub(crate) use self::handshake::secure;
@@ -43,8 +44,10 @@ use crate::connection::{self, Outgoing, Welcome};
 use crate::replication::meter::LARGE_STANZA;
 use crate::runtime::admission::Unauthenticated;
 
-/// Prosody and ejabberd pass on stanzas of this size. One that exceeds `limits.max_stanza_bytes` is read, and bounced.
-const READ_STANZA_BYTES: usize = 512 << 10;
+/// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because servers add to stanzas.
+const USUAL_STANZA_BYTES: usize = 512 << 10;
+/// This much of a stanza that cannot be read is searched for its addresses and its `id`.
+const START_TAG_BYTES: usize = 64 << 10;
 /// The task stops reading from a peer that leaves this many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 << 10;
 /// A stream without a stanza is closed after this time. Prosody never closes one itself.
@@ -82,6 +85,9 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let slot = stream.intake.slot();
     let serving = async {
         stream.run(&mut reader, &mut writer).await;
+        if stream.has_unread_input() {
+            context.metrics.remote_dropped(Dropped::Unread);
+        }
         let patience = context.contact.patience(CLOSE_TIMEOUT);
         let accepted = stream.intake.finish(patience).await;
         stream.input(Input::Accepted(accepted));
@@ -110,11 +116,24 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
 fn machine(federation: &Federation, is_secure: bool) -> Option<IncomingStream> {
     let settings = Settings {
         is_secure,
-        max_stanza_bytes: federation.context.limits.framer.max_stanza_bytes,
+        max_stanza_bytes: accepted_bytes(federation),
         idle_seconds: IDLE.as_secs(),
         secret: federation.dialback()?,
     };
     Some(IncomingStream::new(settings, connection::stream_id().ok()?))
+}
+
+/// The longest stanza that is passed on. An administrator who has lowered `limits.max_stanza_bytes` has lowered this too.
+fn accepted_bytes(federation: &Federation) -> usize {
+    match federation.context.limits.framer.max_stanza_bytes {
+        lowered if lowered < USUAL_STANZA_BYTES / 2 => lowered,
+        configured => configured.max(USUAL_STANZA_BYTES),
+    }
+}
+
+/// The longest stanza that does not end its stream, which many users share.
+fn readable_bytes(federation: &Federation) -> usize {
+    USUAL_STANZA_BYTES.max(2 * accepted_bytes(federation))
 }
 
 struct Stream {
@@ -207,7 +226,13 @@ impl Stream {
                 Err(error) => {
                     let error = error.into();
                     self.peer.faulted(self.machine.remote(), &error);
-                    self.input(Input::Abort(Some(error)));
+                    let input = match self.framer.buffer() {
+                        read if read.len() > readable_bytes(&self.peer.federation) => {
+                            Input::Overflow(read[..START_TAG_BYTES].to_vec(), error)
+                        }
+                        _ => Input::Abort(Some(error)),
+                    };
+                    self.input(input);
                 }
             }
         }
@@ -217,6 +242,12 @@ impl Stream {
         }
         // The socket is read only when no frame is left, or the buffer would grow.
         is_exhausted && self.reads()
+    }
+
+    /// Whether an authenticated peer has sent more than was handled.
+    fn has_unread_input(&mut self) -> bool {
+        let rest = self.framer.buffer().trim_ascii();
+        self.unauthenticated.is_none() && !matches!(rest, b"" | b"</stream:stream>")
     }
 
     fn reads(&self) -> bool {
@@ -264,12 +295,14 @@ impl Stream {
                 Action::Authenticated(pair) => {
                     self.peer.authenticated(&pair);
                     self.intake.add(pair);
-                    let accepted = self.peer.federation.context.limits.framer.max_stanza_bytes;
                     self.framer
-                        .allow_stanzas_of(READ_STANZA_BYTES.max(2 * accepted));
+                        .allow_stanzas_of(readable_bytes(&self.peer.federation));
                     if self.unauthenticated.take().is_some() {
                         self.ends_at = Instant::now() + IDLE;
                     }
+                }
+                Action::Dropped(cause) => {
+                    self.peer.federation.context.metrics.remote_dropped(cause);
                 }
                 Action::Refused(pair, refusal) => self.peer.refused(&pair, &refusal),
                 Action::Faulted(error) => self.peer.faulted(self.machine.remote(), &error),

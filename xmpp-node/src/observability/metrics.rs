@@ -33,6 +33,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use xmpp_core::error::StanzaCondition;
+use xmpp_core::stream::server::Dropped;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
@@ -71,6 +72,7 @@ pub struct Metrics {
     paced: Family<KindLabel, Counter>,
     streams_closed: Family<Condition, Counter>,
     rejects: Family<Condition, Counter>,
+    remote_dropped: Family<CauseLabel, Counter>,
 
     accept_seconds: Histogram,
     batches: Counter,
@@ -184,6 +186,7 @@ impl Metrics {
             paced: Family::default(),
             streams_closed: Family::default(),
             rejects: Family::default(),
+            remote_dropped: Family::default(),
             // 0.25 ms to 4 s: a commit takes about 1 ms, an election some hundred.
             accept_seconds: Histogram::new(exponential_buckets(0.000_25, 2.0, 15)),
             batches: Counter::default(),
@@ -248,6 +251,9 @@ impl Metrics {
             Paced::Work,
         ] {
             drop(self.paced.get_or_create(&kind.label()));
+        }
+        for cause in Dropped::ALL.map(Dropped::as_str) {
+            drop(self.remote_dropped.get_or_create(&CauseLabel { cause }));
         }
     }
 
@@ -347,6 +353,14 @@ impl Metrics {
     pub fn rejected(&self, condition: StanzaCondition) {
         let condition = condition.as_str();
         self.rejects.get_or_create(&Condition { condition }).inc();
+    }
+
+    /// Notes that a stream between servers has not passed something on.
+    pub fn remote_dropped(&self, cause: Dropped) {
+        let cause = cause.as_str();
+        self.remote_dropped
+            .get_or_create(&CauseLabel { cause })
+            .inc();
     }
 
     /// Notes how long stanzas that were read together took to be applied.

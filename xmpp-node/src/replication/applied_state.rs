@@ -123,6 +123,11 @@ impl AppliedState {
         router
     }
 
+    /// The metrics of the node.
+    pub(crate) fn metrics(&self) -> &Metrics {
+        &self.metrics
+    }
+
     /// The router, for reading. Hold it briefly and never across an await.
     pub fn router(&self) -> RwLockReadGuard<'_, Router> {
         self.router.read().unwrap_or_else(PoisonError::into_inner)

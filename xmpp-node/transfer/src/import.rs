@@ -53,12 +53,14 @@ pub struct Converter {
     has_pep: bool,
     level: Level,
     archive: archive::Settings,
+    parse: Box<xml::Parse>,
 }
 
 /// Notes what is left out of one record.
 struct Omissions<'a> {
     record: usize,
     all: &'a mut Vec<LeftOut>,
+    parse: &'a xml::Parse,
 }
 
 impl Omissions<'_> {
@@ -87,7 +89,7 @@ impl Omissions<'_> {
 
     /// The normalised form of an address that is no element of the record's list, such as that of a member.
     fn address(&mut self, text: &str, what: &str) -> Option<Jid> {
-        Jid::parse(text)
+        (self.parse)(text)
             .map_err(|_| {
                 self.note(
                     None,
@@ -122,6 +124,8 @@ impl Converter {
             let service = rooms.or_else(|| router.is_local(&domain).then_some(Service::Users))?;
             Some((domain, service))
         });
+
+        let domains = router.clone();
         Self {
             services: services.collect(),
             secrets,
@@ -130,6 +134,7 @@ impl Converter {
             has_pep: pep::is_on(router),
             level: router.level(),
             archive: archive::settings(router),
+            parse: Box::new(move |text| domains.parse_jid(text)),
         }
     }
 
@@ -140,6 +145,7 @@ impl Converter {
             let mut omissions = Omissions {
                 record: index,
                 all: &mut all,
+                parse: &*self.parse,
             };
             match self.commands(record, &mut omissions) {
                 Ok(commands) => steps.extend(commands.into_iter().map(|it| (index, it))),
@@ -161,7 +167,7 @@ impl Converter {
         Record { owner, mut data }: Record,
         omissions: &mut Omissions<'_>,
     ) -> Result<Vec<Command>, String> {
-        let owner = xml::jid(&owner)?;
+        let owner = xml::jid(&*self.parse, &owner)?;
         if owner.local().is_none() || !owner.is_bare() {
             return Err("its owner is not the bare address of a user or a room".to_owned());
         }
@@ -205,10 +211,12 @@ impl Converter {
             }
             (RecordData::Blocked(jids), _) => {
                 let mut tally = Tally::default();
-                Part::Blocked(omissions.convert(jids, |jid| match xml::jid(&jid)? {
-                    jid if jid == owner => Err("a user cannot block itself".to_owned()),
-                    jid => Ok(tally.blocked(jid.as_str()).map(|()| jid.to_string())?),
-                }))
+                Part::Blocked(
+                    omissions.convert(jids, |jid| match xml::jid(&*self.parse, &jid)? {
+                        jid if jid == owner => Err("a user cannot block itself".to_owned()),
+                        jid => Ok(tally.blocked(jid.as_str()).map(|()| jid.to_string())?),
+                    }),
+                )
             }
             (RecordData::Private(text), _) => Part::Private(xml::checked(&text)?),
             (RecordData::ArchivePreferences(text), _) => {
@@ -308,7 +316,7 @@ impl Converter {
         given: api::Contact,
         tally: &mut Tally,
     ) -> Result<(String, Contact), String> {
-        let jid = xml::jid(&given.jid)?.bare();
+        let jid = xml::jid(&*self.parse, &given.jid)?.bare();
         if jid == *owner {
             return Err("a user cannot be its own contact".to_owned());
         }
@@ -323,7 +331,7 @@ impl Converter {
         let request = given
             .request
             .filter(|_| contact.pending_in)
-            .and_then(|it| xml::stanza(&it, Kind::Presence, owner.domain()).ok());
+            .and_then(|it| xml::stanza(&*self.parse, &it, Kind::Presence, owner.domain()).ok());
         if let Some(mut request) =
             request.filter(|it| it.stanza_type().as_deref() == Some("subscribe"))
         {

@@ -110,16 +110,19 @@ impl World {
         {
             stanza.from = Some(name.clone());
         }
+        let is_own = |it: &str| self.router.is_domain_taken(it);
+        stanza.read_foreign_recipient(is_own);
         let mut reject = stanza.reject();
         let mut password = None;
         if is_client {
-            reject = reject.or_else(|| stanza.normalise_contacts().err());
+            reject = reject.or_else(|| stanza.normalise_contacts(is_own).err());
             password = stanza.take_password(&name, || self.index.to_string());
         } else {
-            let invalid = stanza.normalise_privileged(|it| self.router.is_local(it));
+            let invalid = stanza.normalise_privileged(|it| self.router.is_local(it), is_own);
             reject = reject.or_else(|| invalid.err());
         }
-        let invalid = stanza.normalise_for_rooms(|it| self.router.room_service_at(it).is_some());
+        let invalid =
+            stanza.normalise_for_rooms(|it| self.router.room_service_at(it).is_some(), is_own);
         reject = reject.or_else(|| invalid.err());
         stanza.remove_stanza_ids(|it| self.router.is_local(it));
         if reject.is_none() {

@@ -43,7 +43,10 @@ impl World {
     /// Prepares a stanza like an incoming stream, but leaves the checks of its addresses and of the policy to `apply`.
     fn submit_remote(&mut self, pair: Option<(&str, &str)>, mut stanza: Stanza) {
         let reject = stanza.reject();
-        let invalid = stanza.normalise_for_rooms(|it| self.router.room_service_at(it).is_some());
+        let invalid = stanza.normalise_for_rooms(
+            |it| self.router.room_service_at(it).is_some(),
+            |it| self.router.is_domain_taken(it),
+        );
         stanza.remove_forgeries(|it| self.router.is_local(it));
         invitations::hide_tokens(&self.router, &mut stanza);
         let _ = (self.router.audience(&stanza), self.router.fan_out(&stanza));

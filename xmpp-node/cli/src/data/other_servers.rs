@@ -31,7 +31,10 @@ impl OtherServers {
         if self.seen.0 != record.owner {
             self.seen = (record.owner.clone(), BTreeSet::new());
         }
-        for jid in addresses.iter().filter_map(|it| Jid::parse(it).ok()) {
+        for jid in addresses
+            .iter()
+            .filter_map(|it| Jid::parse_foreign(it).ok())
+        {
             if !reachable.contains(jid.domain()) && self.seen.1.insert((kind, jid.bare())) {
                 self.add(kind, jid.domain(), 1);
             }

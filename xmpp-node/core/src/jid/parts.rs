@@ -163,7 +163,7 @@ fn has_ace_label(name: &str) -> bool {
 
 /// Refuses texts that are empty, or too long even if normalisation shortens them, before any other
 /// work.
-fn check_length(part: Part, text: &str) -> Result<(), JidError> {
+pub(super) fn check_length(part: Part, text: &str) -> Result<(), JidError> {
     match text.len() {
         0 => Err(JidError::Empty(part)),
         1..=MAX_RAW_BYTES => Ok(()),
@@ -171,7 +171,7 @@ fn check_length(part: Part, text: &str) -> Result<(), JidError> {
     }
 }
 
-fn checked(part: Part, text: Cow<'_, str>) -> Result<Cow<'_, str>, JidError> {
+pub(super) fn checked(part: Part, text: Cow<'_, str>) -> Result<Cow<'_, str>, JidError> {
     match text.len() {
         0 => Err(JidError::Empty(part)),
         1..=MAX_PART_BYTES => Ok(text),
@@ -187,4 +187,4 @@ const MAX_LABEL_BYTES: usize = 63;
 
 /// Characters that localparts must not contain, in addition to those that PRECIS excludes (RFC
 /// 7622, 3.3.1).
-const NOT_IN_LOCAL: &[u8] = b"\"&'/:<>@";
+pub(super) const NOT_IN_LOCAL: &[u8] = b"\"&'/:<>@";

@@ -62,6 +62,14 @@ impl Router {
         self.is_local(domain) || self.bridges.contains_key(domain) || self.is_service(domain)
     }
 
+    /// Reads an address that a person has written. The result depends on the version of Unicode, so `apply` must not use this.
+    ///
+    /// # Errors
+    /// The part that is not valid. Other servers may have more names than this one.
+    pub fn parse_jid(&self, text: &str) -> Result<Jid, crate::jid::JidError> {
+        Jid::parse_for(text, |domain| self.is_domain_taken(domain))
+    }
+
     /// The domains of users, bridges and services, without those that a wildcard stands for.
     pub(crate) fn taken_domains(&self) -> impl Iterator<Item = &str> {
         let named = self

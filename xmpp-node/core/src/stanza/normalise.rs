@@ -1,7 +1,7 @@
 //! Normalises the addresses and nicks inside stanzas before they enter the log (RFC 6121, 2.1.5; XEP-0191; XEP-0045).
 //!
 //! This must happen before the log, as for `from` and `to`. Nodes of two releases may know different versions of Unicode,
-//! but must apply the same entry alike.
+//! but must apply the same entry alike. Addresses at a domain that `is_own` accepts follow RFC 7622: see [`Jid::parse_for`].
 
 use std::borrow::Cow;
 
@@ -23,7 +23,10 @@ impl Stanza {
     ///
     /// # Errors
     /// `bad-request` if an address is not valid.
-    pub fn normalise_contacts(&mut self) -> Result<(), StanzaCondition> {
+    pub fn normalise_contacts(
+        &mut self,
+        is_own: impl Fn(&str) -> bool,
+    ) -> Result<(), StanzaCondition> {
         if self.kind != Kind::Iq || self.stanza_type().as_deref() != Some("set") {
             return Ok(());
         }
@@ -34,7 +37,7 @@ impl Stanza {
         });
         let items = request.iter().flat_map(Child::children);
         for item in items.filter(|item| item.name == "item") {
-            edits.attribute(&item, "jid", address)?;
+            edits.attribute(&item, "jid", |it| address(it, &is_own))?;
         }
         if let Some(content) = edits.finish() {
             self.content = content.freeze();
@@ -51,6 +54,7 @@ impl Stanza {
     pub fn normalise_for_rooms(
         &mut self,
         is_service: impl Fn(&str) -> bool,
+        is_own: impl Fn(&str) -> bool,
     ) -> Result<(), StanzaCondition> {
         if let Some(
             JidError::Empty(Part::Resource)
@@ -72,6 +76,11 @@ impl Stanza {
         if !to_room || !self.answerable || self.stanza_type().as_deref() == Some("groupchat") {
             return Ok(());
         }
+        let address = |text: &str| address(text, &is_own);
+        let address_or_none = |text: &str| match text {
+            "" => Ok(String::new()),
+            text => address(text),
+        };
         let mut edits = Edits::new(&self.content);
         for payload in self.children() {
             if payload.is("x", ns::FORM) {
@@ -110,6 +119,7 @@ impl Stanza {
     pub fn normalise_privileged(
         &mut self,
         is_local: impl Fn(&str) -> bool,
+        is_own: impl Fn(&str) -> bool,
     ) -> Result<(), StanzaCondition> {
         let is_for_server = self.to.as_ref().is_some_and(|to| {
             to.is_bare() && to.local().is_some() == (self.kind == Kind::Iq) && is_local(to.domain())
@@ -117,7 +127,7 @@ impl Stanza {
         if !is_for_server || !self.answerable {
             return Ok(());
         }
-        self.normalise_contacts()?;
+        self.normalise_contacts(&is_own)?;
 
         let inner = self.children().find_map(|it| match it.name {
             "privilege" if self.kind == Kind::Message => it.child("forwarded")?.child("message"),
@@ -127,8 +137,8 @@ impl Stanza {
         let Some(inner) = inner else { return Ok(()) };
 
         let mut edits = Edits::new(&self.content);
-        edits.attribute(&inner, "from", address)?;
-        edits.attribute(&inner, "to", address)?;
+        edits.attribute(&inner, "from", |it| address(it, &is_own))?;
+        edits.attribute(&inner, "to", |it| address(it, &is_own))?;
         let forged = inner.children().filter(|it| is_local_id(it, &is_local));
         edits
             .parts
@@ -153,7 +163,9 @@ impl Stanza {
         }
         self.remove_stanza_ids(&is_local);
         self.remove_children("delay", |child| {
-            let from = child.value("from").and_then(|it| Jid::parse(&it).ok());
+            let from = child
+                .value("from")
+                .and_then(|it| Jid::parse_foreign(&it).ok());
             child.is("delay", ns::DELAY) && from.is_some_and(|it| is_local(it.as_str()))
         });
         // A namespace can be written with escapes, but the name of an element cannot.
@@ -178,26 +190,20 @@ impl Stanza {
         }
     }
 
-    fn children(&self) -> Children<'_> {
+    pub(super) fn children(&self) -> Children<'_> {
         Children::new(checked(&self.tag), checked(&self.content))
     }
 }
 
 fn is_local_id(child: &Child<'_>, is_local: &impl Fn(&str) -> bool) -> bool {
-    let by = child.value("by").and_then(|by| Jid::parse(&by).ok());
+    // Apps may take a spelling that we reject for one of our addresses.
+    let by = child.value("by").and_then(|by| Jid::parse_valid(&by));
     child.is("stanza-id", ns::STANZA_ID) && by.is_some_and(|by| is_local(by.domain()))
 }
 
-fn address(text: &str) -> Result<String, StanzaCondition> {
-    let jid = Jid::parse(text).map_err(|_| StanzaCondition::BadRequest)?;
+fn address(text: &str, is_own: impl Fn(&str) -> bool) -> Result<String, StanzaCondition> {
+    let jid = Jid::parse_for(text, is_own).map_err(|_| StanzaCondition::BadRequest)?;
     Ok(jid.as_str().to_owned())
-}
-
-fn address_or_none(text: &str) -> Result<String, StanzaCondition> {
-    match text {
-        "" => Ok(String::new()),
-        text => address(text),
-    }
 }
 
 /// An empty nick stays, since it has a meaning in lists.
@@ -228,7 +234,7 @@ impl<'a> Edits<'a> {
         &mut self,
         element: &Child<'a>,
         name: &str,
-        normalise: fn(&str) -> Result<String, StanzaCondition>,
+        normalise: impl Fn(&str) -> Result<String, StanzaCondition>,
     ) -> Result<(), StanzaCondition> {
         if let Some(attribute) = element.attribute(name) {
             let normalised = normalise(&attribute.value())?;

@@ -11,26 +11,12 @@ use super::{RoutedStanza, Stanza};
 use crate::ns;
 use crate::tag::{Piece, Pieces, TagReader, checked, is_empty_tag};
 
-/// A longer `id` is not repeated in the error for a stanza that exceeds a limit.
-const MAX_ID_BYTES: u32 = 4096;
-
 impl Stanza {
     /// Converts a stanza from a remote server to the stored form.
     pub(crate) fn leave_server_namespace(&mut self) {
         if let Some(content) = undeclared(&self.content, ns::SERVER, &[ns::SERVER]) {
             self.content = content;
         }
-    }
-
-    /// Keeps only what an error reply needs: addresses, `id` and `type`. The rest must not enter the log.
-    pub(crate) fn truncate(&mut self) {
-        let values = [self.id, self.stanza_type];
-        self.kept.retain(|attribute| {
-            let mut values = values.iter().flatten();
-            attribute.len() <= MAX_ID_BYTES && values.any(|value| value.end + 1 == attribute.end)
-        });
-        self.content = Bytes::from_static(self.kind.end_tag());
-        self.children = 0;
     }
 }
 

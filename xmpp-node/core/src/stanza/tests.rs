@@ -380,7 +380,7 @@ fn kinds_are_read_back_from_their_numbers() {
 fn the_address_of_a_contact_is_normalised_and_nothing_else_is() {
     let changed = |text: &str| {
         let mut stanza = stanza(text);
-        let done = stanza.normalise_contacts();
+        let done = stanza.normalise_contacts(|_| true);
         done.map(|()| String::from_utf8(stanza.to_routed().bytes.to_vec()).expect("UTF-8"))
     };
     let set = |item: &str| {

@@ -28,6 +28,40 @@ use crate::xml::stream_header;
 /// The ALPN identifier of direct TLS (XEP-0368, 3).
 pub const ALPN: &[u8] = b"xmpp-server";
 
+/// Why something that a server has sent, or should get, is not passed on, although its sender gets no error.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dropped {
+    /// A stanza is invalid or exceeds a limit, and may not be answered.
+    Unanswerable,
+    /// The same for an answer, whose recipient gets an error instead.
+    Replaced,
+    /// An element on an outgoing stream is no error for a stanza of that stream.
+    Unexpected,
+    /// An incoming stream has ended before all of its input was handled. This counts once for the stream.
+    Unread,
+}
+
+impl Dropped {
+    /// All causes.
+    pub const ALL: [Self; 4] = [
+        Self::Unanswerable,
+        Self::Replaced,
+        Self::Unexpected,
+        Self::Unread,
+    ];
+
+    /// The label in metrics.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Unanswerable => "unanswerable",
+            Self::Replaced => "replaced",
+            Self::Unexpected => "unexpected",
+            Self::Unread => "unread",
+        }
+    }
+}
+
 /// The XML declaration and the header of a stream. Only the receiving server sends an `id`.
 #[must_use]
 pub fn header(from: Option<&str>, to: Option<&str>, id: Option<&str>) -> String {

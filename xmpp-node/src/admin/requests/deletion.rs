@@ -12,7 +12,7 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::export::no_store;
-use super::rooms::normalised;
+use super::rooms::{any_address, normalised};
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
 
@@ -23,7 +23,9 @@ impl Node {
         from: Option<&str>,
     ) -> Result<(), AdminError> {
         let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let sender = from.map(|it| normalised("from", it)).transpose()?;
+        let sender = from
+            .map(|it| any_address(&self.streams.applied.router(), "from", it))
+            .transpose()?;
         let missing = match &sender {
             Some(sender) => not_found(
                 format!("from: {user} has no offline message from {sender}"),

@@ -6,7 +6,7 @@ mod services;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{erasure, groups, muc};
-use xmpp_core::router::{self, Command, ConfigureError, Level};
+use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomGroup, RoomPage,
     Rooms, Search,
@@ -111,10 +111,10 @@ impl Node {
         only: Option<Only>,
         caller: Option<&Application>,
     ) -> RoomPage {
-        let is_listed = |router: &router::Router, domain: &str| {
+        let is_listed = |router: &Router, domain: &str| {
             !erasure::is_suspended(router, domain) && sees(caller, router, domain)
         };
-        let take = |router: &router::Router, jid: BareJid<'_>, room: &muc::Room| {
+        let take = |router: &Router, jid: BareJid<'_>, room: &muc::Room| {
             let has_state = only.is_none_or(|it| it == Only::Online && !room.occupants.is_empty());
             let name = match router.room_service() {
                 Some(default) if default.domain == jid.domain() => jid.local(),
@@ -279,11 +279,11 @@ impl Node {
     }
 }
 
-fn rooms_after<'a>(router: &'a router::Router, jid: &str) -> Entries<'a, muc::Room> {
+fn rooms_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, muc::Room> {
     Box::new(router.rooms_after(jid))
 }
 
-fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
+fn shown(router: &Router, name: &str, room: &muc::Room) -> Room {
     let jid = router.room_jid(name);
     let service = jid
         .as_ref()
@@ -312,8 +312,16 @@ fn shown(router: &router::Router, name: &str, room: &muc::Room) -> Room {
 
 /// An address as it is in the state.
 pub(super) fn normalised(field: &str, text: &str) -> Result<Jid, AdminError> {
-    let address = Jid::parse(text).ok().filter(Jid::is_bare);
-    address.ok_or_else(|| {
+    bare(field, text, Jid::parse(text).ok())
+}
+
+/// The same for an address that may be at another server.
+pub(super) fn any_address(router: &Router, field: &str, text: &str) -> Result<Jid, AdminError> {
+    bare(field, text, router.parse_jid(text).ok())
+}
+
+fn bare(field: &str, text: &str, address: Option<Jid>) -> Result<Jid, AdminError> {
+    address.filter(Jid::is_bare).ok_or_else(|| {
         let text = format!("{field}: {text:?} is not a bare JID (an address without a resource)");
         AdminError::new(ErrorCode::Invalid, text)
             .with_fix("use an address such as focus@example.test")

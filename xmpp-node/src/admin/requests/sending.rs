@@ -68,7 +68,7 @@ impl Node {
     /// The normalised JID in a field.
     fn party(&self, field: &str, typed: &str) -> Result<Jid, AdminError> {
         let parsed = match typed.contains('@') {
-            true => Jid::parse(typed),
+            true => self.streams.applied.router().parse_jid(typed),
             false => Jid::parse(&format!("{typed}@{}", self.settings.domain)),
         };
         parsed.map_err(|error| invalid(field, error))

@@ -95,7 +95,10 @@ async fn starttls(
                 Action::Refused(pair, refusal) => peer.refused(&pair, &refusal),
                 Action::Faulted(error) => peer.faulted(machine.remote(), &error),
                 // These need TLS.
-                Action::Restart | Action::Authenticated(_) | Action::Submit { .. } => {}
+                Action::Restart
+                | Action::Authenticated(_)
+                | Action::Dropped(_)
+                | Action::Submit { .. } => {}
             }
         }
         // Input after <starttls/> came in plain text, and must not be taken as protected (RFC 6120, 5.4.3.3).

@@ -15,11 +15,15 @@ use xmpp_core::router::{SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::incoming::Pair;
 
+use super::USUAL_STANZA_BYTES;
 use super::senders::Slot;
 use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Turn, Window};
 use crate::federation::Federation;
 use crate::replication::meter::Account;
 use crate::replication::proposals::CHUNK_BYTES;
+
+/// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they would end our links.
+const ROOM_STANZA_BYTES: usize = USUAL_STANZA_BYTES - (32 << 10);
 
 pub(super) struct Intake {
     federation: Arc<Federation>,
@@ -118,7 +122,14 @@ impl Intake {
             stanza.remove_forgeries(|domain| router.is_local(domain));
             invitations::hide_tokens(&router, &mut stanza);
             let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
-            reject = stanza.normalise_for_rooms(has_rooms).err();
+            let is_own = |domain: &str| router.is_domain_taken(domain);
+            reject = stanza.normalise_for_rooms(has_rooms, is_own).err();
+
+            let most = ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
+            if stanza.answerable && stanza.sent_len() > most && has_rooms(&origin.pair.local) {
+                stanza.truncate();
+                reject = Some(StanzaCondition::PolicyViolation);
+            }
         }
         let sender = (origin.route, &origin.account, &mut self.flood);
         let asked = connection::pace(context, &router, sender, &stanza, true);

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use xmpp_core::router::{Command, LinkFault, RouteStep, Router, Session, SessionId};
+use xmpp_core::router::{Command, LinkFault, RouteStep, Router, Session, SessionId, StanzaPacker};
+use xmpp_core::stanza::Stanza;
+use xmpp_core::stream::server::Dropped;
 
 use super::Links;
 use crate::connection::Welcome;
@@ -67,6 +69,23 @@ impl<'a> Attachment<'a> {
     pub(super) fn too_large(&self, position: u64) {
         let stream = self.stream;
         self.propose(RouteStep::TooLarge { stream, position });
+    }
+
+    /// Proposes an error that the peer has returned on the link, as if it had come on a stream of that server.
+    pub(super) fn pass_on(&self, error: &Stanza) {
+        let (Some(from), Some(to)) = (&error.from, &error.to) else {
+            return;
+        };
+
+        let mut packer = StanzaPacker::default();
+        packer.push(error, to.domain(), None);
+        let (command, raw) = packer.finish_remote(to.domain(), from.domain());
+        self.links.proposals.push(command, raw);
+    }
+
+    /// Counts something that is not passed on.
+    pub(super) fn dropped(&self, cause: Dropped) {
+        self.links.applied.metrics().remote_dropped(cause);
     }
 
     /// Sorts the stanzas after `written` so that their senders take turns. Returns the number of the request.

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::debug;
 use xmpp_core::router::LinkFault;
+use xmpp_core::stream::server::ascii_name;
 use xmpp_core::stream::server::outgoing::Negotiated;
 use xmpp_node_api::admin::TrialStep;
 
@@ -46,12 +47,40 @@ impl Dialer<'_> {
     /// Returns the first authenticated stream, or the failure of the candidate that got furthest.
     pub(super) async fn dial(&self) -> Result<Dialled, Failure> {
         let mut failures = Failures::new();
-        while let Some((index, mut stream)) = self.race(&mut failures).await {
+        if let Some(dialled) = self.try_all(self.pair.remote, &mut failures).await {
+            return Ok(dialled);
+        }
+
+        // A server that knows its domain only by A-labels refuses the Unicode form.
+        let ascii = ascii_name(self.pair.remote).filter(|it| it != self.pair.remote);
+        let refusals: Failures = failures
+            .extract_if(|_, it| ascii.is_some() && it.cause == LinkFault::Refused)
+            .collect();
+        if let Some(ascii) = ascii.filter(|_| !refusals.is_empty())
+            && let Some(dialled) = self.try_all(&ascii, &mut failures).await
+        {
+            return Ok(dialled);
+        }
+
+        for (index, mut first) in refusals {
+            if let Some(second) = failures.remove(&index) {
+                first.detail = format!("{}; with A-labels, {}", first.detail, second.detail);
+                first.cause = second.cause;
+                first.step = std::cmp::max_by_key(first.step, second.step, |it| *it as u8);
+            }
+            failures.insert(index, first);
+        }
+        Err(self.summary(&failures))
+    }
+
+    /// The first authenticated stream of a candidate without a failure, with this spelling of the remote domain.
+    async fn try_all(&self, remote: &str, failures: &mut Failures) -> Option<Dialled> {
+        while let Some((index, mut stream)) = self.race(remote, failures).await {
             self.opened.notify_one();
             let authenticating = stream.authenticate(self.pair, &self.credentials.dialback);
             let failure = match timeout_at(self.deadline, authenticating).await {
                 Ok(Ok(negotiated)) => {
-                    return Ok(Dialled {
+                    return Some(Dialled {
                         stream,
                         negotiated,
                         candidate: self.discovered.candidates[index].clone(),
@@ -60,13 +89,13 @@ impl Dialer<'_> {
                 Ok(Err(failure)) => failure,
                 Err(_) => Failure::interrupted(TrialStep::Authentication, TIMED_OUT),
             };
-            self.record(&mut failures, index, failure);
+            self.record(failures, index, failure);
         }
-        Err(self.summary(&failures))
+        None
     }
 
     /// The first stream that a candidate without a failure opens.
-    async fn race(&self, failures: &mut Failures) -> Option<(usize, Stream)> {
+    async fn race(&self, remote: &str, failures: &mut Failures) -> Option<(usize, Stream)> {
         let candidates = &self.discovered.candidates;
         let untried = (0..candidates.len()).filter(|it| !failures.contains_key(it));
         let mut waiting: BTreeSet<usize> = untried.collect();
@@ -75,7 +104,7 @@ impl Dialer<'_> {
             if running.len() < MAX_CONNECTIONS
                 && let Some(index) = waiting.pop_first()
             {
-                running.push(self.open(index));
+                running.push(self.open(index, remote));
             }
             tokio::select! {
                 biased;
@@ -90,9 +119,13 @@ impl Dialer<'_> {
         None
     }
 
-    async fn open(&self, index: usize) -> (usize, Result<Stream, Failure>) {
+    async fn open(&self, index: usize, remote: &str) -> (usize, Result<Stream, Failure>) {
         let candidate = &self.discovered.candidates[index];
-        let opening = Stream::open(self.network, candidate, self.pair, self.credentials);
+        let pair = Pair {
+            remote,
+            ..self.pair
+        };
+        let opening = Stream::open(self.network, candidate, pair, self.credentials);
         (index, opening.await)
     }
 

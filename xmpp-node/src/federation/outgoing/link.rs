@@ -6,7 +6,8 @@
 //! A peer without XEP-0198 answers pings on a link of its own, which may be down while this one works. So if the answers stay away,
 //! the stream is closed in order. The peer's closing tag then proves that it has read everything (RFC 6120, 4.4), and nothing is sent again.
 //!
-//! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives, in bursts of up to 2 MiB.
+//! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives and 1 KiB for each stanza, in
+//! bursts of up to 2 MiB. It may return as many errors as it has received stanzas.
 
 mod filling;
 mod turns;
@@ -22,6 +23,7 @@ use xmpp_core::framer::Framer;
 use xmpp_core::router::{LinkFault, Session, ping_id};
 use xmpp_core::stream::confirmation::Mode;
 use xmpp_core::stream::handled_too_high;
+use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
 
 use self::turns::Turns;
@@ -70,6 +72,8 @@ struct Link<'a> {
     completer: Option<Box<Completer>>,
     /// The bytes that the peer may still send.
     allowance: usize,
+    /// The errors that the peer may still return. Each becomes a command.
+    returnable: usize,
     idle_at: Duration,
     /// With the time until which the peer may take to close too.
     closing: Option<(Closing, Duration)>,
@@ -108,6 +112,7 @@ pub(super) async fn serve(
         is_draining: false,
         completer: None,
         allowance: MAX_ALLOWANCE,
+        returnable: 0,
         idle_at: IDLE_TIMEOUT,
         closing: None,
         broken: None,
@@ -211,7 +216,10 @@ impl Link<'_> {
                     break Err(End::Closed);
                 }
                 Some(Ok(Step::Closed)) => Fault::Closed,
-                Some(Ok(_)) => continue,
+                Some(Ok(_)) => {
+                    self.take_error();
+                    continue;
+                }
                 Some(Err(fault)) => fault,
             };
             break Err(match fault.blames_stanza() && !self.in_flight.is_empty() {
@@ -224,6 +232,19 @@ impl Link<'_> {
             self.attachment.acknowledge(position);
         }
         result
+    }
+
+    /// Passes on the error for a stanza that the peer could not decode.
+    fn take_error(&mut self) {
+        match self.machine.take_returned() {
+            None => {}
+            Some(Ok(error)) if self.returnable > 0 => {
+                self.returnable -= 1;
+                self.attachment.pass_on(&error);
+            }
+            Some(Ok(_)) => self.attachment.dropped(Dropped::Unexpected),
+            Some(Err(cause)) => self.attachment.dropped(cause),
+        }
     }
 
     fn is_confirmed_by_closing(&self) -> bool {
@@ -350,6 +371,8 @@ impl Link<'_> {
 }
 
 const MAX_ALLOWANCE: usize = 2 << 20;
+/// What an error adds to the stanza that it quotes.
+const ERROR_BYTES: usize = 1 << 10;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 const UNANSWERED_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -286,6 +286,52 @@ async fn xep_0478_only_a_stanza_above_the_limit_is_bounced() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_answer_above_the_limit_reaches_the_server_as_an_error() {
+    let limit = "<limits xmlns='urn:xmpp:stream-limits:0'><max-bytes>10000</max-bytes></limits>";
+    let cluster = federated(&format!("{SM}{limit}")).await;
+    let long = "x".repeat(10_000);
+    let result = format!(
+        "<iq from='ann@{LOCAL}/r' to='bob@{REMOTE}/r' type='result' id='7'><x xmlns='x'>{long}</x></iq>"
+    );
+    cluster.submit(&result, REMOTE).await;
+    cluster.drained().await;
+
+    assert_eq!(cluster.received(), [7]);
+    let error = cluster.network.world().messages[0].bytes().clone();
+    assert!(String::from_utf8_lossy(&error).contains("<policy-violation "));
+    assert_eq!(dropped(&cluster, "replaced"), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_on_the_link_reaches_the_sender_once_for_each_stanza() {
+    let cluster = federated("").await;
+    cluster.network.world().cannot_decode = true;
+    for ids in [0..1, 1..4000] {
+        cluster.send(ids, "hello").await;
+        cluster.drained().await;
+    }
+
+    let bounces = cluster.bounces();
+    assert_eq!(bounces.len(), 4000);
+    assert!(bounces.iter().all(|it| it.contains("<bad-request ")));
+    assert_eq!(dropped(&cluster, "unexpected"), 1);
+    assert_eq!(cluster.network.world().dialled.len(), 1);
+}
+
+/// The sum of the nodes' counters for this cause.
+fn dropped(cluster: &Cluster, cause: &str) -> u64 {
+    let name = format!("xmpp_remote_dropped_total{{cause=\"{cause}\"}} ");
+    let count = |text: String| {
+        text.lines()
+            .find_map(|it| it.strip_prefix(&name)?.parse::<u64>().ok())
+    };
+    let members = cluster.members.iter();
+    members
+        .filter_map(|it| count(it.links.applied.metrics().encode()))
+        .sum()
+}
+
+#[tokio::test(start_paused = true)]
 async fn blocking_a_domain_ends_its_link() {
     let cluster = federated(SM).await;
     cluster.send(0..1, "hello").await;

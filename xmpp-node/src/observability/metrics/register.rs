@@ -80,6 +80,7 @@ impl Metrics {
             "paced": self.paced, "Times that a rate limit delayed a stream, by kind";
             "streams_closed": self.streams_closed, "Closed streams, by error condition (none: clean close, lost: connection lost)";
             "rejects": self.rejects, "Stanzas rejected on receipt, by error condition";
+            "remote_dropped": self.remote_dropped, "What streams between servers have dropped without an error for its sender, by cause";
             "bridges": self.sessions.bridges, "Bridges by state";
             "bridge_connections": self.sessions.connections, "Streams of a shared bridge";
             "bridges_unconfirmed": self.sessions.unconfirmed, "Bridges that do not respond to pings";

@@ -19,7 +19,7 @@ impl Converter {
         } else {
             owner.domain()
         };
-        let mut stanza = xml::stanza(&given.stanza, Kind::Message, ids_of)?;
+        let mut stanza = xml::stanza(&*self.parse, &given.stanza, Kind::Message, ids_of)?;
         stanza.from.get_or_insert_with(|| owner.clone());
         stanza.to = Some(owner.clone());
         Ok(Message::new(
@@ -53,7 +53,7 @@ impl Converter {
             return Err("its id must have 1 to 256 bytes".to_owned());
         }
         xml::text(&given.id)?;
-        let mut stanza = xml::stanza(&given.stanza, Kind::Message, owner.domain())?;
+        let mut stanza = xml::stanza(&*self.parse, &given.stanza, Kind::Message, owner.domain())?;
         let from = stanza.from.get_or_insert_with(|| owner.clone());
         if is_room && from.bare_str() != owner.as_str() {
             return Err("it is not from an occupant of its room".to_owned());

@@ -8,7 +8,8 @@ use xmpp_core::jid::{Jid, MAX_PART_BYTES};
 use xmpp_core::modules::transfer::{Part, PepNode};
 use xmpp_node_api::admin::transfer::{self as api, RecordData};
 
-use super::{Omissions, xml};
+use super::Omissions;
+use super::xml::{self, Parse};
 
 /// The longest name, title or description, in bytes.
 const NAME_BYTES: usize = 1023;
@@ -18,6 +19,7 @@ const GROUPS: usize = 32;
 const ACCESS: &str = "pubsub#access_model";
 
 pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
+    let parse = omissions.parse;
     let mut skipped = |what: &str| omissions.note(None, format!("only {what}"));
     match data {
         RecordData::Room(room) => {
@@ -68,7 +70,7 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
             }
         }
         RecordData::ArchivePreferences(text) => {
-            for _ in 0..remove_invalid_addresses(text) {
+            for _ in 0..remove_invalid_addresses(parse, text) {
                 skipped("an invalid address was skipped (RFC 7622)");
             }
         }
@@ -82,10 +84,10 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
 }
 
 /// An address of which only the resourcepart is invalid. Prosody and ejabberd follow RFC 6122, which allows more characters.
-pub(super) fn address(text: &str) -> Option<Jid> {
+pub(super) fn address(parse: &Parse, text: &str) -> Option<Jid> {
     match text.split_once('/')? {
-        (bare, "") => Jid::parse(bare).ok(),
-        (bare, given) => Jid::parse(&format!("{bare}/{}", resource(given))).ok(),
+        (bare, "") => parse(bare).ok(),
+        (bare, given) => parse(&format!("{bare}/{}", resource(given))).ok(),
     }
 }
 
@@ -147,13 +149,13 @@ fn invalid_settings(node: &api::PepNode) -> Vec<String> {
 }
 
 /// Removes each invalid `<jid/>` from archive preferences, and returns their number.
-fn remove_invalid_addresses(text: &mut String) -> usize {
+fn remove_invalid_addresses(parse: &Parse, text: &mut String) -> usize {
     let mut parts = text.split("<jid>");
     let (mut kept, mut removed) = (parts.next().unwrap_or_default().to_owned(), 0);
     for part in parts {
         let is_invalid = |jid: &str| {
             xml::element(&format!("<jid>{jid}</jid>"))
-                .is_ok_and(|it| Jid::parse(it.text().trim()).is_err())
+                .is_ok_and(|it| parse(it.text().trim()).is_err())
         };
         match part.split_once("</jid>") {
             Some((jid, rest)) if is_invalid(jid) => {
@@ -183,6 +185,7 @@ mod tests {
             &mut Omissions {
                 record: 0,
                 all: &mut all,
+                parse: &Jid::parse,
             },
         );
         (json!(data), all.len())
@@ -190,9 +193,10 @@ mod tests {
 
     #[test]
     fn a_message_is_kept_under_a_repaired_nick() {
+        let parse = |text: &str| Jid::parse_for(text, |it| it == "x");
         let sender = |from: &str| {
             let text = format!("<message from='{from}' to='{from}'/>");
-            let stanza = xml::stanza(&text, Kind::Message, "").ok()?;
+            let stanza = xml::stanza(&parse, &text, Kind::Message, "").ok()?;
             assert_eq!(stanza.from, stanza.to);
             Some(stanza.from?.to_string())
         };
@@ -208,6 +212,9 @@ mod tests {
             assert_eq!(sender(&format!("a@x/{nick}")).as_deref(), Some(expected));
         }
         assert_eq!(sender("\u{2665}@x/Bob"), None);
+
+        let foreign = "\u{2665}@y/Bob \u{b7} Sales";
+        assert_eq!(sender(foreign).as_deref(), Some(foreign));
     }
 
     #[test]

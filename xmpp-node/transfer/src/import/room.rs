@@ -34,7 +34,7 @@ pub(super) fn convert(
             .extend(jid.map(|it| (it.bare_str().to_owned(), rooms::affiliation(*affiliation))));
     }
     for (jid, text) in &given.nicks {
-        match Jid::parse(jid)
+        match (omissions.parse)(jid)
             .ok()
             .filter(|it| room.affiliations.get(it.bare_str()) >= Some(&muc::Affiliation::Member))
             .zip(nick(text))
@@ -59,8 +59,12 @@ pub(super) fn extras(
     let reasons = given.ban_reasons.iter().flatten().filter(|(jid, reason)| {
         !reason.is_empty() && given.affiliations.get(*jid) == Some(&AffiliationName::Outcast)
     });
-    let reasons = reasons
-        .filter_map(|(jid, it)| Some((Jid::parse(jid).ok()?.bare_str().to_owned(), it.clone())));
+    let reasons = reasons.filter_map(|(jid, it)| {
+        Some((
+            (omissions.parse)(jid).ok()?.bare_str().to_owned(),
+            it.clone(),
+        ))
+    });
     let extras = muc::RoomExtras {
         archived: given.settings.archived.filter(|is_on| !is_on),
         ban_reasons: reasons.collect(),

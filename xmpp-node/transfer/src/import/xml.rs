@@ -1,12 +1,15 @@
 //! Checks the XML of an import by the rules of a stream and the limits of stored data, so that clients can read all that is stored.
 
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
-use xmpp_core::jid::Jid;
+use xmpp_core::jid::{Jid, JidError};
 use xmpp_core::ns;
 use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::xml::stream_header;
 
 use super::repair;
+
+/// Reads an address by the rules of its domain: see [`xmpp_core::router::Router::parse_jid`].
+pub(super) type Parse = dyn Fn(&str) -> Result<Jid, JidError> + Send;
 
 /// The one element of a text.
 pub(super) fn element(text: &str) -> Result<Element, String> {
@@ -35,7 +38,12 @@ pub(super) fn checked(text: &str) -> Result<String, String> {
 }
 
 /// A stanza of this kind, without the `<stanza-id/>`s in the name of `ids_of`. Invalid resourceparts are repaired.
-pub(super) fn stanza(text: &str, kind: Kind, ids_of: &str) -> Result<Stanza, String> {
+pub(super) fn stanza(
+    parse: &Parse,
+    text: &str,
+    kind: Kind,
+    ids_of: &str,
+) -> Result<Stanza, String> {
     let element = element(text)?;
     let parsed = Stanza::parse(&element, None, ns::CLIENT, ids_of)
         .ok()
@@ -47,12 +55,14 @@ pub(super) fn stanza(text: &str, kind: Kind, ids_of: &str) -> Result<Stanza, Str
         ("from", &mut stanza.from, &mut stanza.from_fault),
         ("to", &mut stanza.to, &mut stanza.to_fault),
     ] {
-        if let Some(fault) = fault.take() {
-            *jid = element.attribute(name).and_then(|it| repair::address(&it));
-            if jid.is_none() {
-                return Err(format!("its sender or recipient is no address: {fault}"));
-            }
-        }
+        let Some(text) = element.attribute(name) else {
+            continue;
+        };
+        let read = parse(&text).or_else(|fault| {
+            repair::address(parse, &text)
+                .ok_or_else(|| format!("its sender or recipient is no address: {fault}"))
+        });
+        (*jid, *fault) = (Some(read?), None);
     }
     Ok(stanza)
 }
@@ -71,6 +81,6 @@ pub(super) const fn allows(it: char) -> bool {
     matches!(it, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..)
 }
 
-pub(super) fn jid(text: &str) -> Result<Jid, String> {
-    Jid::parse(text).map_err(|fault| format!("an address is not valid (RFC 7622): {fault}"))
+pub(super) fn jid(parse: &Parse, text: &str) -> Result<Jid, String> {
+    parse(text).map_err(|fault| format!("an address is not valid (RFC 7622): {fault}"))
 }

@@ -104,7 +104,6 @@ impl Established {
         }
         self.counting.submit();
         let reject = stanza.reject();
-        let reject = reject.or_else(|| stanza.normalise_contacts().err());
         out.push(Action::Submit { stanza, to, reject });
         Ok(())
     }

@@ -24,7 +24,7 @@ mod stanzas;
 #[cfg(test)]
 mod tests;
 
-use super::DialbackSecret;
+use super::{DialbackSecret, Dropped};
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
 use crate::framer::{Element, Frame, StreamHeader};
 use crate::ns;
@@ -68,7 +68,7 @@ enum State {
 pub struct Settings {
     /// Whether the stream is inside TLS. Otherwise it offers only STARTTLS.
     pub is_secure: bool,
-    /// A longer stanza is bounced. The framer may allow more.
+    /// A longer stanza is bounced, and a longer answer becomes an error. The framer may allow more.
     pub max_stanza_bytes: usize,
     /// The time without a stanza after which the caller closes the stream, in seconds (XEP-0478).
     pub idle_seconds: u64,
@@ -131,6 +131,8 @@ impl From<&Refusal> for StreamError {
 pub enum Input {
     /// The peer sent a frame.
     Frame(Frame),
+    /// The peer began an element that is too long to be read, so the stream ends with this error. The bytes are its beginning.
+    Overflow(Vec<u8>, StreamError),
     /// The cluster has accepted this many of the submitted stanzas.
     Accepted(u64),
     /// The server closes the stream. A peer without XEP-0198 does not send anything again, so its stanzas are still read until it
@@ -156,6 +158,8 @@ pub enum Action {
     Refused(Pair, Refusal),
     /// The peer has violated the protocol. This is for the status and the log.
     Faulted(StreamError),
+    /// The next stanza is not passed on as it was sent, and its sender gets no error. This is for the metrics.
+    Dropped(Dropped),
     /// Propose a stanza for the log.
     Submit {
         /// The number of its pair.
@@ -209,12 +213,17 @@ impl IncomingStream {
     pub fn handle(&mut self, input: Input, authority: &impl Authority, out: &mut Vec<Action>) {
         match input {
             Input::Accepted(accepted) => self.count_accepted(accepted, out),
-            Input::Frame(_) | Input::Close(_) | Input::Abort(_) if self.has_ended() => {}
+            Input::Frame(_) | Input::Overflow(..) | Input::Close(_) | Input::Abort(_)
+                if self.has_ended() => {}
             Input::Frame(frame) => {
                 if let Err(error) = self.frame(&frame, authority, out) {
                     out.push(Action::Faulted(error.clone()));
                     self.state = State::Ended(Some(error));
                 }
+            }
+            Input::Overflow(beginning, error) => {
+                self.overflow(&beginning, out);
+                self.state = State::Ended(Some(error));
             }
             Input::Close(error) if self.management.is_none() && !self.pairs.is_empty() => {
                 self.write_end(error.as_ref(), out);
@@ -326,7 +335,9 @@ impl IncomingStream {
             return Ok(());
         }
         if let Some(stanza) = Stanza::parse(received, self.lang.as_deref(), ns::SERVER, "")? {
-            return self.stanza(stanza, received, out);
+            let is_excessive = received.excess().is_some()
+                || received.bytes().len() > self.settings.max_stanza_bytes;
+            return self.stanza(stanza, received, is_excessive, out);
         }
         if let Some(excess) = received.excess() {
             return Err(excess.into());

@@ -11,6 +11,8 @@
 //! | `Enabling` | `<enabled/>` or `<failed/>` | `Established` |
 //!
 //! TLS is required, and the caller verifies the certificate. Streams are never resumed. [`InFlight`] tracks what the peer has confirmed.
+//!
+//! The stream has one direction, but ejabberd returns an error on it for a stanza that it cannot decode. Nothing else is taken from it.
 
 mod fault;
 mod in_flight;
@@ -20,9 +22,12 @@ use base64::prelude::BASE64_STANDARD;
 
 pub use self::fault::Fault;
 pub use self::in_flight::InFlight;
+use super::Dropped;
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Element, Frame, StreamHeader};
+use crate::jid::Jid;
 use crate::ns;
+use crate::stanza::{RoutedStanza, Stanza};
 use crate::stream::confirmation::Mode;
 use crate::stream::handled;
 use crate::tag::{Child, Children, checked};
@@ -33,6 +38,8 @@ use crate::xml::element;
 pub struct OutgoingStream {
     local: String,
     remote: String,
+    /// The remote domain as the stream spells it.
+    spelled: String,
     state: State,
     is_secure: bool,
     /// The `id` of the peer's last header.
@@ -45,6 +52,8 @@ pub struct OutgoingStream {
     max_bytes: Option<usize>,
     /// The stanzas that the peer has sent, for its `<r/>`.
     received: u32,
+    /// The last element, if it does not belong to the stream itself.
+    returned: Option<Element>,
     is_closed: bool,
 }
 
@@ -93,11 +102,15 @@ pub struct Negotiated {
 
 impl OutgoingStream {
     /// A stream from the `local` domain to the `remote` one. [`Self::open`] must follow.
+    ///
+    /// The stream keeps the spelling of `remote`. Prosody and ejabberd know an internationalised domain only in the form that their
+    /// configuration has, which may be A-labels (RFC 5890).
     #[must_use]
     pub fn new(local: &str, remote: &str) -> Self {
         Self {
             local: local.to_owned(),
-            remote: remote.to_owned(),
+            remote: super::domain(remote).unwrap_or_else(|| remote.to_owned()),
+            spelled: remote.to_owned(),
             state: State::Header,
             is_secure: false,
             id: String::new(),
@@ -106,14 +119,43 @@ impl OutgoingStream {
             sasl_failure: None,
             max_bytes: None,
             received: 0,
+            returned: None,
             is_closed: false,
         }
+    }
+
+    /// The recipient of a stanza as the stream spells it; `None` if that is the normalised form.
+    #[must_use]
+    pub fn respelled(&self, stanza: &RoutedStanza, recipient: Option<&Jid>) -> Option<String> {
+        if self.spelled == self.remote {
+            return None;
+        }
+
+        let to = recipient.map_or_else(|| stanza.to(), |it| Some(it.as_str().into()))?;
+        let (bare, resource) = to.split_at(to.find('/').unwrap_or(to.len()));
+        Some([bare.strip_suffix(&self.remote)?, &self.spelled, resource].concat())
+    }
+
+    /// What the peer has returned in the frame that was just handled: an error without the stanza that it quotes, or anything else,
+    /// which is dropped.
+    pub fn take_returned(&mut self) -> Option<Result<Stanza, Dropped>> {
+        let received = self.returned.take()?;
+        Some(self.error_of_pair(&received).ok_or(Dropped::Unexpected))
+    }
+
+    fn error_of_pair(&self, received: &Element) -> Option<Stanza> {
+        let mut stanza = Stanza::parse(received, None, ns::SERVER, "").ok()??;
+        stanza.read_foreign_sender();
+
+        let domains = (stanza.to.as_ref()?.domain(), stanza.from.as_ref()?.domain());
+        let is_of_pair = domains == (self.local.as_str(), self.remote.as_str());
+        (is_of_pair && stanza.is_answer() && stanza.keep_only_error()).then_some(stanza)
     }
 
     /// Appends the stream header. `is_secure` says whether the connection has verified TLS.
     pub fn open(&mut self, is_secure: bool, out: &mut String) {
         (self.state, self.is_secure) = (State::Header, is_secure);
-        out.push_str(&super::header(Some(&self.local), Some(&self.remote), None));
+        out.push_str(&super::header(Some(&self.local), Some(&self.spelled), None));
     }
 
     /// Handles a frame, and appends to `out` what must be written.
@@ -143,7 +185,7 @@ impl OutgoingStream {
     pub fn dialback(&self, key: &str, out: &mut String) {
         let request = element("db:result")
             .attr("from", &self.local)
-            .attr("to", &self.remote);
+            .attr("to", &self.spelled);
         out.push_str(&request.text(key));
     }
 
@@ -161,7 +203,7 @@ impl OutgoingStream {
             .attr("type", "get")
             .attr("id", id)
             .attr("from", &self.local)
-            .attr("to", &self.remote);
+            .attr("to", &self.spelled);
         out.push_str(&iq.child(element("ping").ns(ns::PING).empty()));
     }
 
@@ -209,12 +251,14 @@ impl OutgoingStream {
                 out.push_str(&element("a").ns(ns::SM).attr("h", self.received).empty());
                 Ok(Step::Continue)
             }
-            // The stream has one direction, but ejabberd answers on it if it cannot decode a stanza.
-            (State::Established(_), ns::SERVER, _) => {
-                self.received = self.received.wrapping_add(1);
+            (State::Established(_), ns::SM, _) => Ok(Step::Continue),
+            (State::Established(_), namespace, _) => {
+                self.received = self
+                    .received
+                    .wrapping_add(u32::from(namespace == ns::SERVER));
+                self.returned = Some(received.clone());
                 Ok(Step::Continue)
             }
-            (State::Established(_), ..) => Ok(Step::Continue),
             (_, _, name) => {
                 let text = format!("unexpected element <{}/>", printable(name));
                 let error = StreamError::new(StreamCondition::UnsupportedStanzaType);

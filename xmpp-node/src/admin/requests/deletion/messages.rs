@@ -90,7 +90,7 @@ impl Node {
                     "specify a complete address from `xmpp user list` or `xmpp room list`",
                 ));
             };
-            let query = query(search, &jid, is_room)?;
+            let query = query(&router, search, &jid, is_room)?;
             let history = FoundMessage::in_history(&router, owner, &query);
             (query, transfer::archive_of(&router, owner), history)
         };
@@ -221,10 +221,15 @@ impl Node {
 }
 
 /// The query of a search, without its collection.
-fn query(search: &MessageSearch, owner: &Jid, is_room: bool) -> Result<Query, AdminError> {
+fn query(
+    router: &xmpp_core::router::Router,
+    search: &MessageSearch,
+    owner: &Jid,
+    is_room: bool,
+) -> Result<Query, AdminError> {
     let peer = search.with.as_deref().map(|with| match is_room {
         true => Jid::parse(&format!("{owner}/{with}")),
-        false if with.contains(['@', '.']) => Jid::parse(with),
+        false if with.contains(['@', '.']) => router.parse_jid(with),
         false => Jid::parse(&address(with, owner.domain())),
     });
     let peer = peer

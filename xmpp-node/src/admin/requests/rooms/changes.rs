@@ -5,7 +5,7 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
-use super::normalised;
+use super::any_address;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
 use crate::runtime::managed;
@@ -152,7 +152,7 @@ impl Node {
             let is_listed = room.is_some_and(|room| room.affiliations.contains_key(typed));
             let address = match is_listed && *wanted == AffiliationName::None {
                 true => typed.clone(),
-                false => normalised("affiliations", typed)?.to_string(),
+                false => any_address(&router, "affiliations", typed)?.to_string(),
             };
             let invalid = |why: &str| {
                 AdminError::new(ErrorCode::Invalid, format!("affiliations: {address} {why}"))

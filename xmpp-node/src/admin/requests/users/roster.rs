@@ -5,7 +5,7 @@ use xmpp_core::modules::roster::{self, Command};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
 
-use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::rooms::{any_address, normalised};
 use crate::auth::domains::address;
 use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
@@ -84,7 +84,8 @@ impl Node {
 
     async fn user_and_contact(&self, name: &str, contact: &str) -> Result<(Jid, Jid), AdminError> {
         let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let contact = normalised("contact", &address(contact, &self.settings.domain))?;
+        let contact = address(contact, &self.settings.domain);
+        let contact = any_address(&self.streams.applied.router(), "contact", &contact)?;
         Ok((user, contact))
     }
 

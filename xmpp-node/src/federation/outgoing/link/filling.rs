@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
+use xmpp_core::error::StanzaCondition;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::store::Deferred;
 use xmpp_core::ns;
 use xmpp_core::router::{Item, Router, Session};
 use xmpp_core::stanza::Kind;
+use xmpp_core::stream::server::Dropped;
 use xmpp_core::xml::element;
 
-use super::{IDLE_TIMEOUT, Link, MAX_ALLOWANCE};
+use super::{ERROR_BYTES, IDLE_TIMEOUT, Link, MAX_ALLOWANCE};
 
 impl Link<'_> {
     /// Appends stanzas until the buffer or the window is full, or a deferred reply must wait for its rows.
@@ -37,10 +39,12 @@ impl Link<'_> {
             let item = completed.as_ref().unwrap_or(item);
             let delay = delay(item, clock);
             // A delay must not make a stanza too large.
-            match self.write(item, &delay).or_else(|| self.write(item, "")) {
+            let written = self.write(item, &delay).or_else(|| self.write(item, ""));
+            match written.or_else(|| self.write_error_instead(item)) {
                 Some(bytes) => {
                     self.in_flight.wrote(bytes, now);
-                    self.allowance = MAX_ALLOWANCE.min(self.allowance + 2 * bytes);
+                    self.allowance = MAX_ALLOWANCE.min(self.allowance + 2 * bytes + ERROR_BYTES);
+                    self.returnable += 1;
                     self.idle_at = now + IDLE_TIMEOUT;
                     self.is_draining = position <= route.careful_until;
                 }
@@ -59,7 +63,12 @@ impl Link<'_> {
 
     /// Appends a stanza and returns its size, unless it exceeds the peer's limit.
     fn write(&mut self, item: &Item, insert: &str) -> Option<usize> {
-        let (before, to) = (self.out.len(), item.recipient().map(Jid::as_str));
+        let respelled = self.machine.respelled(&item.stanza, item.recipient());
+        let to = respelled
+            .as_deref()
+            .or_else(|| item.recipient().map(Jid::as_str));
+
+        let before = self.out.len();
         item.stanza
             .write_to_server(&mut self.out.bytes, to, insert.as_bytes());
         let bytes = self.out.len() - before;
@@ -67,6 +76,19 @@ impl Link<'_> {
             self.out.bytes.truncate(before);
             return None;
         }
+        Some(bytes)
+    }
+
+    /// Appends an error in place of an answer that exceeds the peer's limit. Nobody may bounce an answer, and its recipient waits for it.
+    fn write_error_instead(&mut self, item: &Item) -> Option<usize> {
+        let text = "The answer exceeds the size limit of your server";
+        let mut error = item.clone();
+        error.stanza = item
+            .stanza
+            .error_instead(StanzaCondition::PolicyViolation, text)?;
+
+        let bytes = self.write(&error, "")?;
+        self.attachment.dropped(Dropped::Replaced);
         Some(bytes)
     }
 }

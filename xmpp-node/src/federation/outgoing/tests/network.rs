@@ -43,6 +43,8 @@ pub(super) struct World {
     /// The stream features after SASL.
     pub(super) features: String,
     pub(super) rejects_sasl: bool,
+    /// It returns an error for each message on the same stream, like ejabberd.
+    pub(super) cannot_decode: bool,
     /// The node at which answers to pings arrive.
     pub(super) way_back: Option<Arc<Proposals>>,
     /// After so many messages in all, the server drops the connection, or stops reading it.
@@ -154,7 +156,20 @@ impl World {
                 self.requests += 1;
                 return format!("<a xmlns='{}' h='{handled}'/>", ns::SM);
             }
+            "message" if self.cannot_decode => {
+                let id = element.attribute("id").expect("a message has an id");
+                let (errors, text) = (ns::STANZA_ERRORS, "x".repeat(500));
+                let error = format!(
+                    "<message from='bob@{REMOTE}' to='ann@{LOCAL}/r' id='{id}' type='error'><error type='modify'>\
+                     <bad-request xmlns='{errors}'/><text xmlns='{errors}'>{text}</text></error></message>"
+                );
+                // The second error is for no stanza.
+                return error.repeat(if id == "0" { 2 } else { 1 });
+            }
             "message" => self.messages.push(element.clone()),
+            "iq" if element.attribute("type").as_deref() == Some("error") => {
+                self.messages.push(element.clone());
+            }
             "iq" => {
                 self.requests += 1;
                 let id = element.attribute("id").expect("a ping has an id");

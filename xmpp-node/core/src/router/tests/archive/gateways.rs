@@ -30,7 +30,7 @@ fn send(chat: &mut Chat, text: &str) -> String {
 
     let mut parsed = stanza(text);
     parsed
-        .normalise_privileged(|it| it == DOMAIN)
+        .normalise_privileged(|it| it == DOMAIN, |_| true)
         .expect("valid");
     let bytes = parsed.to_routed().bytes;
     chat.harness

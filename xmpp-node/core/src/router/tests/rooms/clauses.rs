@@ -206,7 +206,7 @@ fn addresses_and_nicks_in_a_stanza_to_a_room_are_normalised_or_refused() {
         let mut stanza = stanza(&format!(
             "<message from='a.{DOMAIN}' to='{ROOM}'>{given}</message>"
         ));
-        let done = stanza.normalise_for_rooms(|it| it == ROOMS);
+        let done = stanza.normalise_for_rooms(|it| it == ROOMS, |_| true);
         let content = String::from_utf8_lossy(stanza.content());
         let found = done.map(|()| content.trim_end_matches("</message>").to_owned());
         assert_eq!(found, expected);

@@ -2,13 +2,18 @@
 
 use super::{Action, IncomingStream};
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
-use crate::framer::Element;
+use crate::framer::{Element, Frame, Framer, Limits};
 use crate::jid::Jid;
 use crate::ns;
 use crate::stanza::{Kind, Stanza};
 use crate::stream::counting::Counting;
+use crate::stream::server::{Dropped, header};
 use crate::stream::{self, failed};
+use crate::tag::end_of_tag;
 use crate::xml::element;
+
+const TOO_LARGE: &str = "The answer of the other server exceeds a limit of this server";
+const INVALID: &str = "The answer of the other server is not valid";
 
 /// The counter of a peer that has enabled XEP-0198.
 #[derive(Debug)]
@@ -23,8 +28,10 @@ impl IncomingStream {
         &mut self,
         mut stanza: Stanza,
         received: &Element,
+        is_excessive: bool,
         out: &mut Vec<Action>,
     ) -> Result<(), StreamError> {
+        stanza.read_foreign_sender();
         if stanza.to_fault.is_some() {
             // The error comes from the valid part of the address.
             stanza.to = received
@@ -32,18 +39,28 @@ impl IncomingStream {
                 .and_then(|to| Jid::parse_valid(&to));
         }
         let pair = self.pair_of(&stanza)?;
-        let is_excessive =
-            received.excess().is_some() || received.bytes().len() > self.settings.max_stanza_bytes;
-        let reject = match is_excessive {
+        let mut reject = match is_excessive {
             true => Some(StanzaCondition::PolicyViolation),
             false => stanza.reject(),
         };
-        if reject.is_none() {
-            stanza.leave_server_namespace();
-        } else {
-            stanza.answerable &= !is_from_occupant(&stanza, received);
-            stanza.truncate();
+        match reject {
+            None => stanza.leave_server_namespace(),
+            // Nobody may bounce an answer, so whoever waits for it gets the error.
+            Some(condition) if stanza.is_answer() => {
+                if !stanza.keep_only_error() {
+                    let text = if is_excessive { TOO_LARGE } else { INVALID };
+                    stanza.become_error(condition, text);
+                }
+                reject = None;
+                out.push(Action::Dropped(Dropped::Replaced));
+            }
+            Some(_) => {
+                stanza.answerable &= !is_from_occupant(&stanza, received);
+                stanza.truncate();
+                out.extend((!stanza.answerable).then_some(Action::Dropped(Dropped::Unanswerable)));
+            }
         }
+
         self.submitted += 1;
         if let Some(management) = &mut self.management {
             management.counting.submit();
@@ -54,6 +71,16 @@ impl IncomingStream {
             reject,
         });
         Ok(())
+    }
+
+    /// Handles a stanza of which only the beginning was read, so that its sender or whoever waits for it gets an error.
+    pub(super) fn overflow(&mut self, beginning: &[u8], out: &mut Vec<Action>) {
+        if let Some(start) = without_content(beginning)
+            && let Ok(Some(stanza)) = Stanza::parse(&start, None, ns::SERVER, "")
+        {
+            // The stream ends anyway, and its error names the first fault.
+            let _ = self.stanza(stanza, &start, true, out);
+        }
     }
 
     fn pair_of(&self, stanza: &Stanza) -> Result<usize, StreamError> {
@@ -135,6 +162,19 @@ impl IncomingStream {
                 self.write(text, out);
             }
         }
+    }
+}
+
+/// An empty element with the start tag at the beginning of these unchecked bytes.
+fn without_content(beginning: &[u8]) -> Option<Element> {
+    let tag = beginning.get(..end_of_tag(beginning)? - 1)?;
+    let mut framer = Framer::for_server(Limits::default());
+    let text = [header(None, None, None).as_bytes(), tag, b"/>"].concat();
+    framer.buffer().extend_from_slice(&text);
+
+    match framer.next_frame().and_then(|_| framer.next_frame()) {
+        Ok(Some(Frame::Element(element))) => Some(element),
+        _ => None,
     }
 }
 

@@ -41,6 +41,7 @@ struct Peer {
     framer: Framer,
     /// Pair, stanza, error, and whether the error is sent.
     submitted: Vec<(usize, String, Option<StanzaCondition>, bool)>,
+    dropped: Vec<Dropped>,
     tls: Option<String>,
 }
 
@@ -56,6 +57,7 @@ impl Peer {
             machine: IncomingStream::new(settings, "id".to_owned()),
             framer: Framer::for_server(Limits::default()),
             submitted: Vec::new(),
+            dropped: Vec::new(),
             tls: None,
         }
     }
@@ -107,6 +109,7 @@ impl Peer {
                     let text = String::from_utf8_lossy(&stanza.to_routed().bytes).into_owned();
                     self.submitted.push((pair, text, reject, stanza.answerable));
                 }
+                Action::Dropped(cause) => self.dropped.push(cause),
                 Action::Authenticated(_) | Action::Refused(..) | Action::Faulted(_) => {}
             }
         }
@@ -381,6 +384,72 @@ fn an_invalid_address_gets_an_error_unless_a_room_would_remove_our_user_for_it()
             (*reject, *answerable),
             (Some(StanzaCondition::JidMalformed), is_answered),
             "{stanza}"
+        );
+        assert_eq!(peer.dropped == [Dropped::Unanswerable], !is_answered);
+    }
+}
+
+#[test]
+fn only_the_sender_may_follow_rfc_6122() {
+    let stanzas = "<message from='♚@b.test/Bob · Sales' to='ann@a.test'/><message from='ⓑob@b.test' to='ⓐnn@a.test'/>";
+    let peer = Peer::after(&[HEADER, RESULT, stanzas]);
+    let [first, second] = &peer.submitted[..] else {
+        panic!("{:?}", peer.submitted);
+    };
+    assert!(first.1.contains(" from='♚@b.test/Bob · Sales' ") && first.2.is_none());
+    assert!(second.1.contains(" from='bob@b.test' to='a.test'"));
+    assert_eq!(second.2, Some(StanzaCondition::JidMalformed));
+}
+
+#[test]
+fn rfc_6120_8_2_3_an_answer_that_cannot_pass_becomes_an_error() {
+    let long = format!("<x xmlns='x'>{}</x>", "x".repeat(MAX_BYTES));
+    let error = format!("<error><gone xmlns='{}'/></error>", ns::STANZA_ERRORS);
+    for (name, kind, content, condition) in [
+        ("iq", "result", long.clone(), "policy-violation"),
+        ("iq", "result", "<a/><b/>".to_owned(), "bad-request"),
+        ("iq", "error", long.clone(), "policy-violation"),
+        ("message", "error", long + &error, "gone"),
+    ] {
+        let addresses = "from='b.test' to='ann@a.test/r' id='a&amp;b'";
+        let stanza = format!("<{name} {addresses} type='{kind}'>{content}</{name}>");
+        let peer = Peer::after(&[HEADER, RESULT, &stanza]);
+
+        let (_, text, reject, answerable) = &peer.submitted[0];
+        assert!(
+            text.starts_with(&format!("<{name} {addresses} type='error'")),
+            "{text}"
+        );
+        assert!(
+            text.contains(&format!("><{condition} ")) && text.len() < 400,
+            "{text}"
+        );
+        assert_eq!((*reject, *answerable), (None, false));
+        assert_eq!(peer.dropped, [Dropped::Replaced]);
+    }
+}
+
+#[test]
+fn a_stanza_that_ends_its_stream_still_causes_an_error() {
+    for (beginning, submitted) in [
+        (
+            "<iq from='b.test' to='a.test' id='1' type='result'><a>",
+            Some(None),
+        ),
+        (
+            "<message from='b.test' to='a.test'><a>",
+            Some(Some(StanzaCondition::PolicyViolation)),
+        ),
+        ("<message from='c.test' to='a.test'><a>", None),
+        ("<message from='b.test' to='a.test' id='", None),
+    ] {
+        let mut peer = Peer::after(&[HEADER, RESULT]);
+        let error = StreamCondition::PolicyViolation.into();
+        peer.input(Input::Overflow(beginning.into(), error));
+        assert_eq!(peer.submitted.first().map(|it| it.2), submitted);
+        assert!(
+            peer.finish()
+                .starts_with("<stream:error><policy-violation ")
         );
     }
 }

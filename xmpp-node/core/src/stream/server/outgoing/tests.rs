@@ -29,7 +29,19 @@ fn limit(bytes: &str) -> String {
 
 /// Handles all that a peer sends. Returns the last result, and what was written after the first header.
 fn run(is_secure: bool, script: &[&str]) -> (Result<Step, Fault>, String) {
-    let (mut machine, mut out) = (OutgoingStream::new("a.test", "b.test"), String::new());
+    run_on(
+        &mut OutgoingStream::new("a.test", "b.test"),
+        is_secure,
+        script,
+    )
+}
+
+fn run_on(
+    machine: &mut OutgoingStream,
+    is_secure: bool,
+    script: &[&str],
+) -> (Result<Step, Fault>, String) {
+    let mut out = String::new();
     machine.open(is_secure, &mut out);
     assert_eq!(std::mem::take(&mut out), OWN_HEADER);
     let mut framer = Framer::for_server(Limits::default());
@@ -139,5 +151,62 @@ fn an_established_stream_handles_acknowledgements_and_its_end() {
     for (condition, blames) in [("policy-violation", true), ("system-shutdown", false)] {
         let (result, _) = then(&format!("<stream:error><{condition}/></stream:error>"));
         assert_eq!(result.expect_err("a fault").blames_stanza(), blames);
+    }
+}
+
+#[test]
+fn only_errors_of_the_pair_are_taken_and_lose_what_they_quote() {
+    let (start, errors) = ([&opened(""), VALID].concat(), ns::STANZA_ERRORS);
+    let returned = |text: &str| {
+        let mut machine = OutgoingStream::new("a.test", "b.test");
+        assert_eq!(
+            run_on(&mut machine, true, &[&start, text]).0,
+            Ok(Step::Continue)
+        );
+        let stanza = machine
+            .take_returned()
+            .expect("an error, or dropped")
+            .ok()?;
+        Some(String::from_utf8_lossy(&stanza.to_routed().bytes).into_owned())
+    };
+    let tag = "<presence from='room@b.test/Ann · 🐎' to='ann@a.test/r' id='1' type='error'>";
+    let error = format!(
+        "<error type='modify'><bad-request xmlns='{errors}'/><text xmlns='{errors}'>Bad value</text></error></presence>"
+    );
+    let sent = format!("{tag}<status>quoted</status><error><gone/></error>{error}");
+    assert_eq!(returned(&sent), Some([tag, &error].concat()));
+
+    for (old, new) in [
+        ("b.test", "c.test"),
+        ("a.test", "x.a.test"),
+        (" to='ann@a.test/r'", ""),
+        ("'error'", "'subscribed'"),
+        ("<presence ", "<presence xmlns='jabber:client' "),
+    ] {
+        assert_eq!(returned(&sent.replace(old, new)), None, "{new}");
+    }
+}
+
+#[test]
+fn with_a_labels_every_mention_of_the_remote_domain_has_them() {
+    let stream = |remote| OutgoingStream::new("a.test", remote);
+    let (mut machine, mut out) = (stream("xn--bcher-kva.test"), String::new());
+    machine.open(true, &mut out);
+    machine.dialback("key", &mut out);
+    machine.ping("1", &mut out);
+    assert_eq!(out.matches(" to='xn--bcher-kva.test'").count(), 3);
+
+    let to = [("to", "bücher.test@bücher.test/bücher.test")];
+    let stanza = RoutedStanza::made(crate::stanza::Kind::Message, &to, "");
+    let occupant = Jid::parse("bücher.test").ok();
+    for (recipient, spelled) in [
+        (None, "bücher.test@xn--bcher-kva.test/bücher.test"),
+        (occupant.as_ref(), "xn--bcher-kva.test"),
+    ] {
+        assert_eq!(
+            machine.respelled(&stanza, recipient).as_deref(),
+            Some(spelled)
+        );
+        assert_eq!(stream("bücher.test").respelled(&stanza, recipient), None);
     }
 }
