@@ -18,7 +18,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::error::StanzaCondition;
-use crate::jid::{BareJid, Jid};
+use crate::jid::{BareJid, Jid, other_spellings};
 use crate::module::{
     Access, Envelope, Event, Iq, Module, NoCommand, Outcome, Renames, Stored, Target,
 };
@@ -203,8 +203,21 @@ pub(super) fn has_blocked(router: &Router, owner: &str, other: &str) -> bool {
         other != owner.domain()
             && BareJid::of(other) != Some(owner)
             && (list.matches(other, router.level())
-                || old_jid(router, other).is_some_and(|it| list.matches(&it, router.level())))
+                || old_jid(router, other).is_some_and(|it| list.matches(&it, router.level()))
+                || remote_spellings(router, other).is_some_and(|it| list.entries().any(it)))
     })
+}
+
+/// A test for the other bare JIDs whose blocks and bans also cover this JID; `None` if there are none.
+///
+/// Most servers take `weiß` and `weiss` for one user, and others for two. So neither may have the rights of the other, nor evade its
+/// blocks.
+pub(super) fn remote_spellings<'a>(
+    router: &Router,
+    jid: &'a str,
+) -> Option<impl Fn(&str) -> bool + use<'a>> {
+    let user = BareJid::of(jid).filter(|_| router.level() >= Level::CONFUSABLE_NAMES)?;
+    other_spellings(user).filter(|_| !router.is_domain_taken(user.domain()))
 }
 
 /// The JID by which lists may still know a user who was just renamed.

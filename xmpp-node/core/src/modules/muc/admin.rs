@@ -297,8 +297,12 @@ pub(in crate::modules) fn change_affiliation(
 ) {
     let root = cx.state(THIS).root(name).to_jid();
     let children = cx.state(THIS).children(root.entity().unwrap_or(name));
-    let is_concerned =
-        |jid: &Jid| jid.bare_str() == address || domains_of(cx, jid).any(|it| it == address);
+    let is_same = crate::modules::blocking::remote_spellings(cx, address);
+    let is_concerned = |jid: &Jid| {
+        jid.bare_str() == address
+            || domains_of(cx, jid).any(|it| it == address)
+            || is_same.as_ref().is_some_and(|it| it(jid.bare_str()))
+    };
     let reviews: Vec<_> = std::iter::once(&root)
         .chain(&children)
         .filter_map(Jid::entity)

@@ -9,6 +9,7 @@ use super::remote::is_remote;
 use super::{Affiliation, Occupant, Role, Room, RoomRequest, THIS, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, percent_encoded};
+use crate::modules::blocking;
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
 
@@ -38,6 +39,7 @@ pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_
 /// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).
 pub(in crate::modules) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
     let own = match router.state(THIS).affiliation(room, address.bare_str()) {
+        Affiliation::None if is_banned_as_another(router, room, address) => Affiliation::Outcast,
         Affiliation::None if has_guards(router) => {
             let listed = domains_of(router, address);
             let mut listed = listed.map(|it| router.state(THIS).affiliation(room, it));
@@ -48,6 +50,17 @@ pub(in crate::modules) fn is_banned(router: &Router, room: BareJid<'_>, address:
         own => own,
     };
     own == Affiliation::Outcast
+}
+
+/// Whether another spelling of a remote address is banned.
+fn is_banned_as_another(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
+    let Some(is_same) = blocking::remote_spellings(router, address.as_str()) else {
+        return false;
+    };
+    find_room(router, router.state(THIS).root(room)).is_some_and(|room| {
+        let mut listed = room.affiliations.iter();
+        listed.any(|(jid, it)| *it == Affiliation::Outcast && is_same(jid))
+    })
 }
 
 /// The domains whose bans cover an address, nearest first. Another server can have any number of subdomains.

@@ -5,7 +5,7 @@
 
 use super::guards::{admitted_as, is_banned};
 use super::messages::say;
-use super::refusals::is_blank;
+use super::refusals::{UNREADABLE, is_blank, readable};
 use super::{Admission, Role, Room, RoomRequest, THIS, find_room, owner};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid, MAX_PART_BYTES};
@@ -69,12 +69,17 @@ fn admit(router: &Router, author: &Author, name: BareJid<'_>) -> Result<(String,
             let text = "A nick must have a visible character";
             return Err(Outcome::Explained(StanzaCondition::BadRequest, text));
         }
-        Some(nick) => Some(nick.clone()).filter(is_free),
+        Some(nick) => {
+            let unreadable = Outcome::Explained(StanzaCondition::BadRequest, UNREADABLE);
+            let nick = readable(router, name, nick).ok_or(unreadable)?;
+            Some(nick.into_owned()).filter(is_free)
+        }
         None => {
             let present = inside.map(|(nick, _)| nick.as_str());
-            let usual = present.or_else(|| room.nick_reserved_for(address));
-            let usual = usual.or_else(|| author.jid.local()).unwrap_or(address);
-            numbered(usual).find(is_free)
+            let usual = [room.nick_reserved_for(address), author.jid.local()];
+            let mut usual = usual.into_iter().flatten();
+            let usual = usual.find_map(|it| readable(router, name, it));
+            numbered(present.or(usual.as_deref()).unwrap_or(address)).find(is_free)
         }
     };
 

@@ -13,7 +13,7 @@ use super::guards::has_guards;
 use super::history::Wanted;
 use super::join::{introduce, join, join_codes, own_occupant, vacate};
 use super::messages::is_forged;
-use super::refusals::is_blank;
+use super::refusals::{is_blank, readable};
 use super::room::Introduction;
 use super::shared_nicks::{put_client, shares_nick, take_client};
 use super::shares;
@@ -62,6 +62,13 @@ pub(super) fn handle_presence(
         (Some(_), _) => Err(StanzaCondition::ServiceUnavailable),
         (None, present) => {
             let nick = request.nick.ok_or(StanzaCondition::JidMalformed)?;
+            // An occupant keeps a nick from before the service was opened.
+            let nick = match present.as_deref() == Some(nick) {
+                true => nick.into(),
+                false => readable(cx, request.room, nick).ok_or(StanzaCondition::NotAcceptable)?,
+            };
+            let nick = &*nick;
+
             let is_new = present.as_deref() != Some(nick);
             if request.stanza.bytes.len() > PRESENCE_BYTES || is_new && is_blank(cx, nick) {
                 return Err(StanzaCondition::NotAcceptable);

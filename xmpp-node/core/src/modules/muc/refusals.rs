@@ -1,14 +1,19 @@
 //! The errors by which a room refuses a stanza.
 
+use std::borrow::Cow;
+
 use super::join::creation_obstacle;
 use super::{RoomRequest, destroyed_rooms, find_room};
 use crate::error::StanzaCondition;
-use crate::jid::{Jid, percent_encoded};
+use crate::jid::{BareJid, Jid, percent_encoded, resourceprep};
 use crate::module::{Fact, Outcome};
+use crate::modules::federation;
 use crate::ns;
 use crate::router::{Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
+
+pub(super) const UNREADABLE: &str = "Other servers cannot read this nick. Use letters of one direction of writing, and no newer script or emoji";
 
 /// The error for a stanza to the rooms.
 pub(super) fn refuse(
@@ -76,6 +81,13 @@ pub(super) fn refusal_text(
         {
             Some("A nick must have a visible character")
         }
+        (StanzaCondition::NotAcceptable, _)
+            if request
+                .nick
+                .is_some_and(|it| readable(router, request.room, it).is_none()) =>
+        {
+            Some(UNREADABLE)
+        }
         (StanzaCondition::NotAcceptable, None) => creation_obstacle(router, request),
         _ => None,
     }
@@ -86,4 +98,20 @@ pub(super) fn refusal_text(
 pub(super) fn is_blank(router: &Router, nick: &str) -> bool {
     router.level() >= Level::BLANK_NICK_CHECK
         && nick.chars().all(|it| matches!(it, ' ' | '\u{2800}'))
+}
+
+/// The nick that somebody gets who asks for this one; `None` if the room refuses it.
+///
+/// Most servers follow RFC 6122. They refuse what an occupant says whose nick that standard does not allow, and take two nicks that it
+/// maps to one for the same occupant. So the rooms of an open service have only nicks that it leaves as they are.
+pub(super) fn readable<'a>(
+    router: &Router,
+    room: BareJid<'_>,
+    nick: &'a str,
+) -> Option<Cow<'a, str>> {
+    let is_open = || federation::policy(router, room.domain()).is_some();
+    match router.level() >= Level::OCCUPANT_REVIEW && !nick.is_ascii() && is_open() {
+        true => resourceprep(nick).filter(|it| !is_blank(router, it)),
+        false => Some(Cow::Borrowed(nick)),
+    }
 }

@@ -261,3 +261,20 @@ fn service_discovery_shows_another_server_only_what_it_can_reach() {
         "{listed}"
     );
 }
+
+#[test]
+fn a_block_covers_the_other_spellings_of_a_remote_user_from_level_7() {
+    for (blocked, sender, level, answer) in [
+        ("weiss", "weiß", Level::NEWEST, "service-unavailable"),
+        ("weiß", "weiss", Level::NEWEST, "service-unavailable"),
+        ("οδος", "οδοσ", Level::NEWEST, "service-unavailable"),
+        ("müller", "muller", Level::NEWEST, ""),
+        ("weiss", "weiß", Level::FEDERATION, ""),
+    ] {
+        let mut place = federated();
+        block(&mut place, "block", &format!("{blocked}@{REMOTE}"));
+        place.harness.router.level = level;
+        let from = format!("{sender}@{REMOTE}/r");
+        assert_eq!(answers(&mut place, "message", &from, ANN, BODY), answer);
+    }
+}

@@ -135,3 +135,76 @@ fn xep_0425_messages_are_retracted_by_and_of_remote_occupants() {
     let history = place.texts("bob");
     assert!(history.contains("harmless") && !history.contains("spam-"));
 }
+
+#[test]
+fn a_ban_covers_the_other_spellings_of_a_remote_user_and_a_right_does_not() {
+    let (sharp, plain) = ("weiß@remote.test", "weiss@remote.test");
+    for (listed, other) in [(sharp, plain), (plain, sharp)] {
+        let client = format!("{other}/r");
+        let mut place = Place::with_remote(&[&client, ZOE]);
+        assert_eq!(place.administrate("ann", &affiliation(listed, "admin")), "");
+        let answer = place.administrate_from(&client, &role("zoe", "none"));
+        assert!(answer.contains(ERROR), "{answer}");
+
+        assert_eq!(
+            place.administrate("ann", &affiliation(listed, "outcast")),
+            ""
+        );
+        assert_eq!(place.nicks(), ["ann", "zoe"]);
+        assert!(!place.admits(&client));
+        assert!(place.admits(&client.replace("remote", "other")));
+    }
+}
+
+#[test]
+fn an_open_room_has_only_nicks_that_other_servers_read_unchanged() {
+    for (wanted, given) in [
+        ("Bob 🐎", Ok("Bob")),
+        ("Ｂob Ⅳ", Ok("Bob IV")),
+        ("Jörg ❤", Ok("Jörg ❤")),
+        ("محمد 🌹", Ok("محمد")),
+        ("ａnn", Err("conflict")),
+        ("🐎", Err("Other servers cannot read")),
+        ("Bob محمد", Err("Other servers cannot read")),
+    ] {
+        let mut place = Place::open(Limits::default());
+        place.presence("bob", &format!("{ROOM}/{wanted}"), X);
+        let answer = place.texts("bob");
+        let Ok(given) = given else {
+            assert!(answer.contains(given.unwrap_err()), "{answer}");
+            assert_eq!(place.nicks(), ["ann"]);
+            continue;
+        };
+        assert_eq!(answer.contains("code='210'"), given != wanted, "{answer}");
+
+        // An app may go on using the nick that it has asked for.
+        place.presence("bob", &format!("{ROOM}/{wanted}"), "<show>away</show>");
+        assert!(place.nicks().contains(&given) && !place.texts("bob").contains(ERROR));
+    }
+}
+
+#[test]
+fn nicks_stay_as_they_are_in_a_closed_service_and_at_level_6() {
+    for (is_open, level) in [(false, Level::NEWEST), (true, Level::FEDERATION)] {
+        let mut place = Place::open(Limits::default());
+        place.set_open(is_open);
+        place.harness.router.level = level;
+        place.presence("bob", &format!("{ROOM}/🐎"), X);
+        assert_eq!(place.nicks(), ["ann", "🐎"]);
+
+        place.harness.router.level = Level::NEWEST;
+        place.set_open(true);
+        place.presence("bob", &format!("{ROOM}/🐎"), "<show>away</show>");
+        assert!(!place.texts("bob").contains(ERROR));
+    }
+}
+
+#[test]
+fn an_occupant_whose_server_cannot_decode_a_stanza_stays() {
+    let mut place = Place::with_remote(&[EVE]);
+    let rest = format!("to='{ROOM}/ann' type='error'>{}", error("bad-request"));
+    for kind in ["presence", "message"] {
+        place.receive(EVE, kind, &rest);
+    }
+    assert_eq!(place.nicks(), ["ann", "eve"]);
+}
