@@ -4,11 +4,12 @@ import asyncio
 import json
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
+from urllib.parse import quote
 
 import pytest
 
 from conftest import binaries
-from federated import RELEASES, Remote, World, befriend, enter, new_room, subscription, world_of
+from federated import MUC, RELEASES, Remote, World, archived, befriend, enter, new_room, subscription, world_of
 from harness import Stream, eventually
 from person import PATIENCE, Person, connect
 from raw_client.protocol import condition, shown
@@ -325,3 +326,50 @@ async def test_a_cluster_without_federation_opens_no_port_and_makes_no_lookup(wo
     assert condition(await ann.bounced("bob@prosody.test")) == "remote-server-not-found"
     assert internet.lookups(host)[before:] == []
     quiet.kill(host)
+
+
+async def test_names_of_rfc_6122_are_heard_answered_befriended_and_blocked(world: World) -> None:
+    ann, owner = await world.namesakes("ours", "prosody")
+    room = await new_room(owner)
+    await enter(ann, room, "Ann · Ours")
+    for name, nick in ("♚", "Bob · Sales"), ("ᏣᎳᎩ", "محمـــد"):
+        owner.site.add_user(quote(name).lower(), owner.domain)
+        bob = await Person.log_in(owner.site, f"{name}@{owner.domain}", "(・_・)")
+        await enter(bob, room, nick)
+        bob.write(room, nick, "groupchat")
+        assert (await ann.read(nick)).get("from") == f"{room}/{nick}"
+        ann.write(f"{room}/{nick}", "in private")
+        await bob.read("in private")
+
+        await befriend(ann, bob)
+        await talk(ann, bob)
+        assert await subscription(ann, bob.bare) == "both"
+        assert bob.jid in [it.get("from") for it in await archived(ann)]
+        await ann.set(f"<block xmlns='urn:xmpp:blocking'><item jid='{bob.bare}'/></block>")
+        assert condition(await bob.bounced(ann.bare)) == "service-unavailable"
+    assert condition(await ann.ask("get", "<ping xmlns='urn:xmpp:ping'/>", f"♚@{ann.domain}")) == "jid-malformed"
+
+
+async def test_what_ejabberd_cannot_decode_returns_and_our_rooms_avoid_it(world: World) -> None:
+    ann, bob = await world.namesakes("ours", "ejabberd")
+    assert condition(await enter(ann, await new_room(bob), "Ann 🐎")) == "bad-request"
+    assert condition(await ann.bounced(f"{bob.bare}/🐎")) == "bad-request"
+
+    (owner,) = await world.namesakes("ours")
+    await enter(bob, room := await new_room(owner), "Bob")
+    ann.send(f"<presence to='{room}/Ann 🐎'><x xmlns='{MUC}'/></presence>")
+    assert (await ann.presence_of(f"{room}/Ann")).find(".//{*}status[@code='210']") is not None
+    ann.send(f"<presence to='{room}/Ann'><priority>high</priority></presence>")
+    for word in "first", "second":
+        ann.write(room, word, "groupchat")
+        assert (await bob.read(word)).get("from") == f"{room}/Ann"
+
+
+async def test_a_server_that_knows_its_domain_only_by_a_labels_is_reached(world: World) -> None:
+    ours, prosody = await world.sites("ours", "prosody")
+    ann, bob = await Person.new(ours), await Person.new(prosody, domain="xn--bcher-kva.test")
+    sender = (await bob.tell(ann, "there")).get("from")
+    assert sender == bob.jid.replace(bob.domain, "bücher.test")
+    ann.write(sender, "and back")
+    await bob.read("and back")
+    assert (await trial(world, "bücher.test"))[-1]["step"] == "incoming"
