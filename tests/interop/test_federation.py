@@ -267,13 +267,13 @@ async def test_a_spent_quota_refuses_only_strangers_and_is_reported_until_a_bloc
     async def reported() -> list[str]:
         return [it["object"] for it in (await world.xmpp("federation", "show"))["todo"] if it["code"] == "federation_quota_spent"]
 
-    await world.xmpp("chat", "enable", "--archive-daily-bytes", "64KiB")
+    await world.xmpp("chat", "enable", "--archive-daily-bytes", "1MiB")
     try:
-        for _ in range(14):
-            last = eve.write(ann.jid, "x" * 20_000)
+        for _ in range(43):
+            last = eve.write(ann.jid, "x" * 100_000)
         error = await eve.expect(f".[@id='{last}']", "message")
         assert condition(error) == "resource-constraint" and "does not apply to contacts" in shown(error)
-        await bob.tell(ann, "y" * 20_000)
+        await bob.tell(ann, "y" * 100_000)
         assert await reported() == ["quota of strangers at *.prosody.test"]
         async with changed(world, "block prosody.test", "unblock prosody.test"):
             assert await reported() == []
