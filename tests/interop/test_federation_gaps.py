@@ -88,7 +88,8 @@ async def test_a_resumed_session_learns_that_a_room_has_removed_it_while_the_clu
 @pytest.mark.parametrize("peer", PEERS)
 @pytest.mark.parametrize(("change", "undo"), [("block {}.test", "unblock {}.test"), pytest.param("disable", "enable", marks=pytest.mark.slow)])
 async def test_remote_occupants_are_told_before_their_server_is_shut_out(world: World, peer: str, change: str, undo: str) -> None:
-    ann, bob = await world.namesakes("twin", peer)
+    # ejabberd accepts the certificate of the twin only by dialback, which a server that is shut out cannot verify.
+    ann, bob = await world.namesakes("ours" if peer == "ejabberd" else "twin", peer)
     room = await new_room(ann)
     await ann.tell(bob, "a link from here ends the back-off of the peer")
     assert (await enter(bob, room, "bob")).get("type") is None
