@@ -8,6 +8,7 @@
 //! | `handshake` | STARTTLS and the TLS handshake |
 //! | `peer` | what the machine asks about the certificate and the policy; refusals |
 //! | `intake` | prepares and proposes stanzas, and decides when reading pauses |
+//! | `loss` | reports a stream that was cut, or whose server stops |
 //! | `senders` | the streams and the rates of each remote domain |
 //!
 //! | Kept for a stream | Bound |
@@ -18,6 +19,7 @@
 
 mod handshake;
 mod intake;
+mod loss;
 mod peer;
 mod senders;
 
@@ -181,7 +183,10 @@ impl Stream {
             let (has_pending, slot) = (self.intake.has_pending(), self.intake.slot());
             tokio::select! {
                 read = connection::receive(reader, &mut self.framer), if reading => match read {
-                    Ok(0) | Err(_) => self.input(Input::Abort(None)),
+                    Ok(0) | Err(_) => {
+                        self.report_loss();
+                        self.input(Input::Abort(None));
+                    }
                     Ok(_) => self.wait_for_turn().await,
                 },
                 done = self.out.put(writer), if writing => match done {
@@ -222,7 +227,12 @@ impl Stream {
             self.intake.read(before - self.framer.buffer().len());
             match next {
                 Ok(None) => is_exhausted = true,
-                Ok(Some(frame)) => self.input(Input::Frame(frame)),
+                Ok(Some(frame)) => {
+                    if loss::is_shutdown(&frame) {
+                        self.report_loss();
+                    }
+                    self.input(Input::Frame(frame));
+                }
                 Err(error) => {
                     let error = error.into();
                     self.peer.faulted(self.machine.remote(), &error);
