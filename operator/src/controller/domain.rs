@@ -1,14 +1,12 @@
 //! Detects the DNS domain of the Kubernetes cluster from the search list of the operator's pod.
 
-use hickory_resolver::system_conf::read_system_conf;
 use tracing::{info, warn};
+use xmpp_node_client::dns::search_domains;
 
 /// *Reads.* The configured domain, or else the detected one, or else the default of Kubernetes.
 #[must_use]
 pub fn cluster_domain(configured: Option<String>) -> String {
-    let system = read_system_conf().ok();
-    let search = system.iter().flat_map(|(config, _)| config.search());
-    let search: Vec<String> = search.map(ToString::to_string).collect();
+    let search = search_domains();
     let detected = detect(&search);
 
     let configured = configured.filter(|it| !it.is_empty());

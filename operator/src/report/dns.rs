@@ -8,10 +8,10 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use hickory_resolver::TokioResolver;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::time::timeout;
+use xmpp_node_client::dns::{self, Resolver};
 
 use crate::build::zone_lines;
 use crate::model::ExternalAddress;
@@ -47,7 +47,7 @@ pub struct Target {
 /// The client of the name servers.
 #[derive(Clone, Debug, Default)]
 pub struct Dns {
-    resolver: Option<TokioResolver>,
+    resolver: Option<Resolver>,
 }
 
 /// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP domain for the first port that is
@@ -167,14 +167,8 @@ impl Dns {
     /// # Errors
     /// The configuration cannot be read.
     pub fn of_system() -> Result<Self, NetError> {
-        let mut builder = TokioResolver::builder_tokio()?;
-        let options = builder.options_mut();
-        // A record that was just corrected must take effect at once.
-        options.cache_size = 0;
-        options.timeout = Duration::from_secs(1);
-        options.attempts = 2;
         Ok(Self {
-            resolver: Some(builder.build()?),
+            resolver: Some(dns::resolver(None, Duration::from_secs(1))?),
         })
     }
 
@@ -193,7 +187,7 @@ impl Dns {
     }
 }
 
-async fn look(resolver: &TokioResolver, owner: &str) -> Result<Vec<Target>, ()> {
+async fn look(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
     let nothing = |error: &NetError| error.is_nx_domain() || error.is_no_records_found();
     let answer = match resolver.lookup(absolute(owner)?, RecordType::SRV).await {
         Ok(answer) => answer,

@@ -6,12 +6,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hickory_resolver::TokioResolver;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::task::JoinSet;
 use xmpp_core::srv::{self, Target};
-use xmpp_node_client::dns;
+use xmpp_node_client::dns::{self, Resolver};
 
 use crate::config::{Config, HostPort, Servers};
 use crate::status::Server;
@@ -22,7 +21,7 @@ pub struct Discovery {
     owner: String,
     servers: Servers,
     dns: Option<SocketAddr>,
-    resolver: Option<TokioResolver>,
+    resolver: Option<Resolver>,
     last: Vec<Server>,
 }
 
@@ -155,7 +154,7 @@ impl Discovery {
             .collect())
     }
 
-    fn resolver(&mut self) -> Result<TokioResolver, DiscoveryError> {
+    fn resolver(&mut self) -> Result<Resolver, DiscoveryError> {
         if let Some(resolver) = &self.resolver {
             return Ok(resolver.clone());
         }
@@ -226,7 +225,7 @@ impl DiscoveryError {
 
 /// All addresses of one target.
 async fn addresses(
-    resolver: &TokioResolver,
+    resolver: &Resolver,
     target: HostPort,
     absolute: bool,
 ) -> Result<Vec<Server>, DiscoveryError> {
@@ -284,7 +283,7 @@ fn absolute_name(name: &str) -> Result<Name, DiscoveryError> {
     Ok(name)
 }
 
-/// The longest wait of one attempt; there are two.
+/// The longest wait of one query, which is repeated.
 const ATTEMPT: Duration = Duration::from_secs(1);
 /// The most targets that are looked up. No cluster has more nodes, and a hostile answer must not cause many lookups.
 const MAX_TARGETS: usize = 32;

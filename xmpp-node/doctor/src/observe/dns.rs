@@ -6,10 +6,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use futures::future::join_all;
-use hickory_resolver::TokioResolver;
 use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
 use tokio::time::timeout;
-use xmpp_node_client::dns::resolver;
+use xmpp_node_client::dns::{self, resolver};
 
 use crate::facts::{Found, Host, Lookup, Resolver, SERVER_LABELS, Service, Srv};
 
@@ -141,7 +140,7 @@ fn misspellings(service: Service, domain: &str) -> Vec<String> {
     .into()
 }
 
-async fn srv(resolver: &TokioResolver, owner: String) -> Lookup {
+async fn srv(resolver: &dns::Resolver, owner: String) -> Lookup {
     let found = look_up(resolver, &owner, RecordType::SRV).await;
     let read = |records: Vec<Record>| {
         let records = records.into_iter().filter_map(|record| match record.data {
@@ -164,7 +163,7 @@ async fn srv(resolver: &TokioResolver, owner: String) -> Lookup {
     }
 }
 
-async fn host(resolver: &TokioResolver, name: &str) -> Host {
+async fn host(resolver: &dns::Resolver, name: &str) -> Host {
     let kinds = [RecordType::A, RecordType::AAAA, RecordType::CNAME];
     let answers = join_all(kinds.map(|kind| look_up(resolver, name, kind))).await;
     let mut addresses: Vec<IpAddr> = Vec::new();
@@ -233,7 +232,7 @@ fn whole(found: Found<Vec<Record>>, read: impl FnOnce(Vec<Record>) -> Vec<Srv>) 
     }
 }
 
-async fn look_up(resolver: &TokioResolver, name: &str, kind: RecordType) -> Found<Vec<Record>> {
+async fn look_up(resolver: &dns::Resolver, name: &str, kind: RecordType) -> Found<Vec<Record>> {
     let Ok(mut name) = Name::from_utf8(name) else {
         return Found::Failed(format!("{name:?} is not a domain name"));
     };

@@ -7,13 +7,12 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use hickory_resolver::TokioResolver;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use xmpp_core::srv::Target;
-use xmpp_node_client::dns;
+use xmpp_node_client::dns::{self, Resolver};
 
 use crate::runtime::lock;
 
@@ -41,7 +40,7 @@ pub(crate) trait Network: Debug + Send + Sync {
 /// The network of this host. It creates its resolver for the first lookup.
 #[derive(Debug, Default)]
 pub(crate) struct SystemNetwork {
-    resolver: Mutex<Option<TokioResolver>>,
+    resolver: Mutex<Option<Resolver>>,
 }
 
 impl SystemNetwork {
