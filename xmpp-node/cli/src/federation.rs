@@ -20,6 +20,7 @@ use self::options::Options;
 use self::shown::Shown;
 use super::host::records::Records;
 use super::status::require_cluster;
+use super::terminal::inline;
 use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 /// How long members may take to open or close their ports.
@@ -78,7 +79,7 @@ pub(super) struct Domains {
     /// Remote domains.
     #[arg(value_name = "DOMAIN", required_unless_present = "file", value_parser = blocklist::domain)]
     domains: Vec<String>,
-    /// File with one domain per line, or `-` for standard input. Comments, list markers and further CSV columns are ignored.
+    /// File with domains, or `-` for standard input: plain text, CSV, a hosts file, or the list of Prosody or ejabberd.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -220,18 +221,19 @@ impl Domains {
         blocks: bool,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let typed = self.domains.clone();
+        let (typed, mut skipped) = (self.domains.clone(), Vec::new());
         if let Some(file) = &self.file {
             let listed =
                 blocklist::parse(&prompt::read_text(file)?).map_err(|fault| Failure::Misuse {
                     message: format!("{}: {fault}; nothing was changed", prompt::name_of(file)),
                     fix: "correct or remove that line".to_owned(),
                 })?;
-            if listed.is_empty() {
+            if listed.domains.is_empty() {
                 let name = prompt::name_of(file);
                 return Err(Failure::Usage(format!("{name}: contains no domain")));
             }
-            self.domains.extend(listed);
+            self.domains.extend(listed.domains);
+            skipped = listed.skipped;
         }
         let before = client.request(call::ListBlockedDomains {}).await?.domains;
         let is_listed = |it: &String| before.binary_search(it).is_ok();
@@ -290,15 +292,17 @@ impl Domains {
         let unchanged = given - changed.len();
         Answer::of(
             output,
-            &json!({ "changed": changed, "unchanged": unchanged }),
+            &json!({ "changed": changed, "unchanged": unchanged, "skipped": skipped }),
             || {
                 let rest = if unchanged == 0 {
                     String::new()
                 } else {
                     format!(" ({unchanged} {state})")
                 };
+                let notes = skipped.iter().map(|it| format!("Skipped {}\n", inline(it)));
                 format!(
-                    "Success: {verb} {}{rest}\n",
+                    "{}Success: {verb} {}{rest}\n",
+                    String::from_iter(notes),
                     shown::count(changed.len(), "domain")
                 )
             },

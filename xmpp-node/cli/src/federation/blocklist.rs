@@ -1,9 +1,28 @@
-//! Reads lists of domains in the forms in which they are published: plain text, CSV, hosts files, and lists from YAML or Lua.
+//! Reads lists of domains in the forms in which people keep them. What is not understood is an error, and is never dropped.
+//!
+//! | Module | Forms |
+//! |---|---|
+//! | `rows` | plain text, CSV and hosts files |
+//! | `terms` | Prosody's Lua, and the Erlang terms of old versions of ejabberd |
+//! | `tree` | ejabberd's YAML, and JSON |
+
+mod rows;
+mod terms;
+#[cfg(test)]
+mod tests;
+mod tree;
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 use xmpp_core::jid::Jid;
+
+/// The content of a list.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct List {
+    pub(super) domains: Vec<String>,
+    /// The entries that are understood but block nothing, each with its line and the reason.
+    pub(super) skipped: Vec<String>,
+}
 
 /// A remote domain in the form that the cluster stores. A leading `*.` is dropped, because subdomains are always included.
 pub(super) fn domain(text: &str) -> Result<String, String> {
@@ -15,46 +34,33 @@ pub(super) fn domain(text: &str) -> Result<String, String> {
     Ok(jid.domain().to_owned())
 }
 
-/// The domains of a list, or the first invalid line.
-pub(super) fn parse(text: &str) -> Result<Vec<String>, String> {
-    let mut domains = Vec::new();
-    for (index, line) in xmpp_files::text::lines(text).enumerate() {
-        let line = line.split('#').next().unwrap_or_default().trim();
-        if line.is_empty() || ["//", "--", ";"].iter().any(|it| line.starts_with(it)) {
-            continue;
-        }
-        let line = match line.split_once([' ', '\t']) {
-            Some(("-", item)) => item,
-            Some((address, host)) if address.parse::<IpAddr>().is_ok() => {
-                match is_builtin_host(host.trim()) {
-                    true => continue,
-                    false => host,
-                }
-            }
-            _ => line,
-        };
-        let word = line
-            .split([',', ';'])
-            .next()
-            .unwrap_or_default()
-            .trim()
-            .trim_matches(['"', '\'']);
-        if domains.is_empty() && word.eq_ignore_ascii_case("domain") {
-            continue;
-        }
-        // A stray word must not block a whole top-level domain.
-        let found = domain(word).and_then(|it| match it.contains('.') {
-            true => Ok(it),
-            false => Err("must be a domain with a dot, such as example.test".to_owned()),
-        });
-        domains.push(found.map_err(|rule| format!("line {} {rule}", index + 1))?);
-    }
-    Ok(domains)
-}
+/// Reads a list. Its first entry decides its form. An error names the first invalid line.
+pub(super) fn parse(text: &str) -> Result<List, String> {
+    let text = Vec::from_iter(xmpp_files::text::lines(text)).join("\n");
+    let text = without_block_comments(&text)?;
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.find(|it| !it.is_empty() && !is_comment(it));
+    let first = first.unwrap_or_default();
 
-/// Whether these are the names with which every hosts file begins.
-fn is_builtin_host(names: &str) -> bool {
-    !names.contains('.') || names.starts_with("localhost") || names == "0.0.0.0"
+    let after_name = |line: &'_ str| -> String {
+        let rest = line.trim_start_matches(|c: char| c.is_alphanumeric() || "_ ".contains(c));
+        rest.chars().take(2).collect()
+    };
+    let is_assignment = after_name(first).starts_with(['=', '{']) && !first.starts_with("sep=");
+    let is_set = first.starts_with('[') && first.contains('=');
+    let is_key = matches!(after_name(first.trim_start_matches('-')).trim_end(), ":");
+
+    if let Ok(json) = serde_json::from_str::<serde_json::Value>(&text)
+        && first.starts_with(['[', '{'])
+    {
+        tree::read(&json, &text)
+    } else if is_assignment || is_set {
+        terms::read(&text)
+    } else if is_key || first.starts_with('[') {
+        tree::read_yaml(&text)
+    } else {
+        rows::read(&text)
+    }
 }
 
 /// One of `domains` that is below a domain in `blocked`, with that domain.
@@ -68,46 +74,55 @@ pub(super) fn covered<'a>(
     })
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn published_lists_are_read_as_they_are() {
-        for text in [
-            "# spam\r\nA.test.\r\n\r\n*.b.test  # since May\r\n",
-            "domain,severity\na.test,suspend\n\"b.test\",suspend",
-            "#domain,#severity\na.test;x\nb.test",
-            "---\n  - a.test\n  - 'b.test'",
-            "-- Lua\n\"a.test\";\n\"b.test\",",
-            "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n0.0.0.0 a.test\n127.0.0.1\tb.test",
-        ] {
-            assert_eq!(parse(text).expect(text), ["a.test", "b.test"]);
-        }
-        assert_eq!(domain("xn--bcher-kva.test"), domain("B\u{dc}CHER.test"));
-    }
-
-    #[test]
-    fn an_invalid_line_is_reported_by_its_number() {
-        for line in [
-            "ann@a.test",
-            "https://a.test/",
-            "org",
-            "a.test b.test",
-            "<html>",
-        ] {
-            let fault = parse(&format!("a.test\n\n{line}")).expect_err(line);
-            assert!(fault.starts_with("line 3 must be a domain"), "{fault}");
-        }
-    }
-
-    #[test]
-    fn only_a_parent_covers_a_domain() {
-        let domains = ["ba.test".to_owned(), "x.y.a.test".to_owned()];
-        assert_eq!(
-            covered(&domains, &["a.test"].into()),
-            Some(("x.y.a.test", "a.test"))
-        );
-        assert_eq!(covered(&domains[..1], &["a.test"].into()), None);
-    }
+/// A domain in a file, where a stray word must not block a whole top-level domain.
+fn entry(text: &str) -> Result<String, String> {
+    domain(text).and_then(|it| match it.contains('.') {
+        true => Ok(it),
+        false => Err("must be a domain with a dot, such as example.test".to_owned()),
+    })
 }
+
+fn is_comment(line: &str) -> bool {
+    ["#", "//", "--", ";", "%"]
+        .iter()
+        .any(|it| line.starts_with(it))
+}
+
+/// Removes Lua's `--[[ ... ]]`, and keeps the numbers of the lines.
+fn without_block_comments(text: &str) -> Result<String, String> {
+    let (mut kept, mut rest) = (String::new(), text);
+    while let Some((before, after)) = rest.split_once("--[[") {
+        kept += before;
+        // Within a comment of one line, it opens nothing.
+        let line = kept.rsplit('\n').next().unwrap_or_default();
+        if line.contains(['#', '%']) || line.contains("--") || line.ends_with('-') {
+            kept += "--[[";
+            rest = after;
+            continue;
+        }
+
+        let Some((comment, after)) = after.split_once("]]") else {
+            let line = kept.split('\n').count();
+            return Err(format!("line {line} opens a comment that is not closed"));
+        };
+        kept.extend(comment.matches('\n'));
+        rest = after;
+    }
+    Ok(kept + rest)
+}
+
+/// Whether the name of a setting or of an ACL says that its domains are blocked, or that they are welcome.
+fn means_blocked(name: &str) -> Option<bool> {
+    let name = name.to_lowercase();
+    let has = |words: &[&str]| words.iter().any(|it| name.contains(it));
+    if has(&WELCOME) {
+        return Some(false);
+    }
+    has(&BLOCKED).then_some(true)
+}
+
+const BLOCKED: [&str; 7] = ["black", "block", "deny", "denied", "banned", "spam", "bad"];
+const WELCOME: [&str; 12] = [
+    "white", "allow", "unblock", "trust", "friend", "partner", "good", "local", "admin", "except",
+    "exempt", "not_",
+];
