@@ -54,7 +54,7 @@ pub use self::domains::{
 };
 pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePort};
 pub use self::federation::{
-    FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec,
+    FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec, TrustedDomain,
 };
 pub use self::groups::{GroupRoomSpec, GroupSpec};
 pub use self::jitsi::{
@@ -445,7 +445,9 @@ impl XmppClusterSpec {
         ]
         .into_iter()
         .flatten();
+        let trusted = self.federation.iter().flat_map(|it| &it.trusted);
         places
+            .chain(trusted.map(|it| &it.ca))
             .chain(self.webhooks().filter_map(|it| it.ca.as_ref()))
             .map(CaRef::place)
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))

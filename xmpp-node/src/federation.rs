@@ -12,6 +12,7 @@ pub(crate) mod incoming;
 pub(crate) mod outgoing;
 pub(crate) mod trust;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -21,10 +22,10 @@ use tokio::time::Instant;
 use tracing::warn;
 use xmpp_core::modules::federation;
 use xmpp_core::stream::server::{DialbackSecret, ascii_name};
-use xmpp_files::pem;
 use xmpp_node_api::config;
 use xmpp_node_api::status::{ClientRefusal, FederationPort};
 
+use self::trust::Trust;
 use crate::connection::StreamContext;
 use crate::observability::refusals::Refusals;
 use crate::runtime::lock;
@@ -49,9 +50,10 @@ pub struct Federation {
 
 #[derive(Debug)]
 struct Roots {
-    store: Arc<RootCertStore>,
-    /// The further CAs in it, as the settings have them.
+    trust: Arc<Trust>,
+    /// The settings from which it was made.
     authorities: String,
+    by_domain: BTreeMap<String, String>,
     read: Instant,
 }
 
@@ -71,24 +73,25 @@ impl Federation {
         })
     }
 
-    /// The trusted CAs: those of the system, and those in the settings. They are read when they are first needed.
-    pub(crate) async fn roots(&self) -> Arc<RootCertStore> {
+    /// The CAs of the system, and the CAs and certificates in the settings. They are read when they are first needed.
+    pub(crate) async fn roots(&self) -> Arc<Trust> {
         let mut known = self.roots.lock().await;
-        let authorities = {
+        let (authorities, by_domain) = {
             let router = self.context.applied.router();
-            let authorities = &federation::settings(&router).authorities;
-            let is_current =
-                |it: &&Roots| it.authorities == *authorities && it.read.elapsed() < ROOTS_LIFETIME;
+            let settings = federation::settings(&router);
+            let is_current = |it: &&Roots| {
+                it.authorities == settings.authorities
+                    && it.by_domain == *settings.trusted
+                    && it.read.elapsed() < ROOTS_LIFETIME
+            };
             if let Some(roots) = known.as_ref().filter(is_current) {
-                return Arc::clone(&roots.store);
+                return Arc::clone(&roots.trust);
             }
-            authorities.clone()
+            (settings.authorities.clone(), (*settings.trusted).clone())
         };
-        let mut store = system_roots().await;
-        store.add_parsable_certificates(
-            pem::certificates(authorities.as_bytes()).unwrap_or_default(),
-        );
-        if store.is_empty() {
+
+        let trust = Trust::new(system_roots().await, &authorities, &by_domain);
+        if trust.is_empty() {
             warn!(
                 "no remote server can be verified: install the system's CA certificates, or {}",
                 managed::either(
@@ -97,13 +100,13 @@ impl Federation {
                 )
             );
         }
-        let store = Arc::new(store);
         *known = Some(Roots {
-            store: Arc::clone(&store),
+            trust: Arc::clone(&trust),
             authorities,
+            by_domain,
             read: Instant::now(),
         });
-        store
+        trust
     }
 
     /// Frees the memory of the trusted CAs.
@@ -121,8 +124,7 @@ impl Federation {
                 .certificate(&router, domain)?
                 .valid_for(&name)
         };
-        let parents = std::iter::successors(Some(local), |it| Some(it.split_once('.')?.1));
-        parents
+        trust::with_parents(local)
             .chain([router.domain()])
             .find_map(&of)
             .or_else(|| self.shown.in_force().valid_for(&name))

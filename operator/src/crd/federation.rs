@@ -56,9 +56,14 @@ pub struct FederationSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 3, max = 256), regex(pattern = r"^[a-z]+:[!-~]+$"))]
     pub abuse_address: Option<String>,
-    /// CAs that are trusted for remote servers, in addition to the public CAs.
+    /// CAs that are trusted for all remote servers, in addition to the public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
+    /// Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires cluster level 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
+    pub trusted: Vec<TrustedDomain>,
     /// Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64. By default, members
     /// connect only to public addresses and to those in `addresses`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -111,6 +116,17 @@ pub enum FederationModeKind {
     List,
     /// All remote domains are allowed unless they are blocked.
     Open,
+}
+
+/// What is trusted for one remote domain, in addition to the CAs for all domains.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct TrustedDomain {
+    /// The remote domain, with its subdomains.
+    #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
+    pub domain: String,
+    /// The certificate of its CA, or the server's own certificate, which may be self-signed.
+    pub ca: CaRef,
 }
 
 /// The fixed address of a remote domain.

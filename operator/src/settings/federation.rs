@@ -1,6 +1,7 @@
 //! Turns `spec.federation` into the settings of the cluster, and judges what the members report. Pure.
 
 use xmpp_core::jid::Jid;
+use xmpp_core::router::Level;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress,
@@ -18,6 +19,7 @@ pub(crate) fn wanted(
     cluster: &Cluster,
     secrets: &Secrets,
     held: &Federation,
+    level: Level,
 ) -> (Federation, Vec<Fault>) {
     let (spec, mut faults) = (&cluster.spec, Vec::new());
     let Some(asked) = &spec.federation else {
@@ -40,6 +42,25 @@ pub(crate) fn wanted(
             faults.push((reason, format!("spec.federation.ca: {kind} {name}: {what}")));
             held.ca.clone()
         });
+    }
+    for entry in &asked.trusted {
+        let (domain, needed) = (remote(&entry.domain), Level::DOMAIN_TRUST);
+        if level < needed {
+            let message = format!(
+                "spec.federation.trusted: requires cluster level {needed} (release 0.5.0), but the \
+                 cluster is at level {level}: see `xmpp cluster level`"
+            );
+            faults.push(("WaitsForLevel", message));
+            break;
+        }
+
+        let pem = read_ca(&entry.ca, secrets).map_err(|(reason, what)| {
+            let (kind, name, _) = entry.ca.place();
+            let message = format!("spec.federation.trusted: {domain}: {kind} {name}: {what}");
+            faults.push((reason, message));
+        });
+        let pem = pem.ok().or_else(|| held.trusted.get(&domain).cloned());
+        wanted.trusted.extend(pem.map(|it| (domain, it)));
     }
     for text in &asked.allowed_networks {
         match network(text) {
@@ -103,6 +124,10 @@ pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
             ..none()
         },
     ];
+    all.extend(change.trusted.into_iter().map(|it| FederationChange {
+        trusted: [it].into(),
+        ..none()
+    }));
     all.extend(change.addresses.into_iter().map(|it| FederationChange {
         addresses: [it].into(),
         ..none()
@@ -202,7 +227,12 @@ mod tests {
         let mut cluster = cluster("federation");
         let asked = serde_json::json!({ "mode": "List", "allow": ["xn--bcher-kva.test"] });
         cluster.spec.federation = serde_json::from_value(asked).expect("a spec");
-        let (wanted, _) = wanted(&cluster, &Secrets::default(), &Federation::default());
+        let (wanted, _) = wanted(
+            &cluster,
+            &Secrets::default(),
+            &Federation::default(),
+            Level::FEDERATION,
+        );
         assert!(
             wanted.domains["example.test"]
                 .allow

@@ -308,15 +308,20 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
         )),
         TrialStep::Tls => Fix::new(format!(
             "ask the administrator of {remote} to check that the port serves {remote} to other \
-             servers, with TLS 1.2 or later"
+             servers, with TLS 1.2 or later, and with a key of RSA (2048 to 8192 bits), Ed25519, \
+             P-256 or P-384, or with TLS 1.3 also P-521"
         )),
         TrialStep::Certificate => Fix::new(format!(
-            "ask the administrator of {remote} to install a valid certificate for that name"
+            "if the certificate is not valid for {remote} or for today, ask its administrator to \
+             replace it"
         ))
-        .then(format!("if {remote} uses a private CA, "))
+        .then(
+            "otherwise, get the certificate and that of its CA, if it has one, from that \
+             administrator, and ",
+        )
         .and(Fix::either(
-            "run `xmpp federation set --ca-file <file>`",
-            "add that CA to spec.federation.ca",
+            format!("run `xmpp federation set --trust {remote}=<file>`"),
+            format!("add them for {remote} to spec.federation.trusted"),
         )),
         TrialStep::Authentication => Fix::new(format!(
             "check that the certificate of {local} is from a CA that {remote} trusts, and that the \
@@ -505,6 +510,8 @@ mod tests {
         );
         let failed = of(TrialStep::Certificate, false);
         assert_eq!(failed.evidence, ["certificate: FAILED: no dns: ok"]);
-        assert!(failed.severity == Severity::Fault && failed.fix.on_hosts.contains("--ca-file"));
+        assert!(
+            failed.severity == Severity::Fault && failed.fix.on_hosts.contains("--trust b.test=")
+        );
     }
 }

@@ -52,7 +52,7 @@ use self::negotiation::{Credentials, Pair};
 #[cfg(test)]
 pub(crate) use self::network::Socket;
 pub(crate) use self::network::{Network, SystemNetwork};
-use super::Federation;
+use super::{Federation, trust};
 use crate::connection::{Completer, Welcome};
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
@@ -190,7 +190,9 @@ impl Links {
                 negotiated,
                 candidate,
             }) => {
-                if attachment.establish().await.is_none() {
+                // The trust in this server may have been withdrawn meanwhile.
+                if attachment.establish().await.is_none() || self.dial_settings(remote) != settings
+                {
                     return;
                 }
                 debug!(local, remote, address = %candidate, ?negotiated, "outgoing link established");
@@ -229,7 +231,9 @@ impl Links {
         let settings = federation::settings(&router);
         let address = settings.addresses.get(remote);
         let address = address.map(|it| (&it.host, it.port, it.direct_tls));
-        (address, &settings.authorities, &settings.networks).hash(&mut hasher);
+        let trusted = trust::with_parents(remote).filter_map(|it| settings.trusted.get(it));
+        let trusted: Vec<_> = trusted.chain([&settings.authorities]).collect();
+        (address, trusted, &settings.networks).hash(&mut hasher);
         hasher.finish()
     }
 

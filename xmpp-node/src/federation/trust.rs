@@ -1,189 +1,340 @@
 //! Decides whether the certificate of a remote server is valid for a domain (RFC 6120, 13.7.2; RFC 9525).
 //!
-//! The TLS handshake only proves that the peer has the key of its certificate. The chain is verified afterwards, when the stream
-//! names a domain. A peer then learns in a stream error why it is refused, and a certificate needs no client usage, which public CAs
-//! no longer issue. Only DNS names count, and they must match the XMPP domain, never the target of an SRV record.
+//! The TLS handshake only proves that the peer has the key of its certificate. The chain is verified afterwards, and is judged when
+//! the stream names a domain. A peer then learns in a stream error why it is refused, and a certificate needs no client usage, which
+//! public CAs no longer issue. The certificate must name the XMPP domain, never the target of an SRV record.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `handshake` | the verifiers for the TLS handshake |
+//! | `algorithms` | the kinds of keys and signatures |
+//! | `names` | where a certificate names a domain |
 
+mod algorithms;
+mod handshake;
+mod names;
+#[cfg(test)]
+mod tests;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use rustls::client::verify_server_name;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{CertificateError, Error, RootCertStore};
-use xmpp_core::stream::server::ascii_name;
-use xmpp_node_client::tls::{Judge, Shown, Verifier, provider};
+use rustls::RootCertStore;
+use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
+use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
+use x509_parser::prelude::{ASN1Time, FromDer as _, X509Certificate, X509Version};
+use xmpp_files::pem;
+
+use self::algorithms::ALGORITHMS;
+pub(crate) use self::handshake::{deferred, deferred_for_servers};
+use self::names::Naming;
+
+/// The CAs and certificates that are trusted for remote servers.
+#[derive(Debug)]
+pub(crate) struct Trust {
+    /// For all domains.
+    general: Trusted,
+    /// For one domain and its subdomains.
+    by_domain: BTreeMap<String, Trusted>,
+    /// The CAs of both, each once. So one search with one limit on its work finds the chains for all domains.
+    anchors: Vec<TrustAnchor<'static>>,
+}
+
+#[derive(Debug, Default)]
+struct Trusted {
+    anchors: Vec<TrustAnchor<'static>>,
+    /// A server that shows exactly one of these needs no issuer.
+    certificates: Vec<CertificateDer<'static>>,
+}
+
+/// The end of the TLS connection at which a certificate was shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Side {
+    Server,
+    /// Either the server usage or the client usage is sufficient.
+    Client,
+}
+
+/// A certificate within its period of validity, with the trusted CAs that have issued it.
+#[derive(Debug)]
+pub(crate) struct Verified {
+    trust: Arc<Trust>,
+    certificate: CertificateDer<'static>,
+    /// At least one, or why there is none.
+    chains: Result<Vec<Chain>, CertificateFault>,
+}
+
+#[derive(Debug)]
+struct Chain {
+    anchor: TrustAnchor<'static>,
+    /// Whether one of its CAs has name constraints. webpki enforces them only for DNS names and IP addresses.
+    is_constrained: bool,
+}
 
 /// Why a certificate is not accepted. The text completes "the certificate ...".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CertificateFault {
     #[error("is missing")]
     Missing,
+    #[error("is malformed")]
+    Malformed,
     #[error("has expired")]
     Expired,
     #[error("is not valid yet")]
     NotValidYet,
     #[error("is not issued by a trusted CA, or lacks an intermediate certificate")]
     UnknownIssuer,
+    #[error("is self-signed, and is not trusted for this domain")]
+    SelfSigned,
+    #[error("{0}, so it is accepted only if it is itself trusted for this domain")]
+    Unverifiable(&'static str),
     #[error("is not valid for {0}")]
     WrongName(String),
+    #[error(
+        "has {0} only as its common name, so it is accepted only if it or its CA is trusted for this domain"
+    )]
+    OnlyCommonName(String),
+    #[error("lacks {0} as a DNS name, which the name constraints of its CA require")]
+    NoDnsName(String),
     #[error("cannot be verified: {0}")]
     Other(String),
 }
 
-impl From<Error> for CertificateFault {
-    fn from(error: Error) -> Self {
-        use CertificateError as E;
+impl From<webpki::Error> for CertificateFault {
+    fn from(error: webpki::Error) -> Self {
+        use webpki::Error as E;
         match error {
-            Error::InvalidCertificate(E::Expired | E::ExpiredContext { .. }) => Self::Expired,
-            Error::InvalidCertificate(E::NotValidYet | E::NotValidYetContext { .. }) => {
-                Self::NotValidYet
+            E::CertExpired { .. } | E::InvalidCertValidity => Self::Expired,
+            E::CertNotValidYet { .. } => Self::NotValidYet,
+            // With a wrong signature, a trusted CA merely has the name of the issuer.
+            E::UnknownIssuer | E::InvalidSignatureForPublicKey => Self::UnknownIssuer,
+            E::CaUsedAsEndEntity => Self::Unverifiable("is marked as a CA"),
+            E::UnsupportedCertVersion => Self::Unverifiable("has X.509 version 1"),
+            E::RequiredEkuNotFoundContext(_) => Self::Unverifiable("lacks the server usage"),
+            E::UnsupportedSignatureAlgorithmContext(_)
+            | E::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+                Self::Unverifiable("is signed with an unsupported algorithm, such as SHA-1")
             }
-            Error::InvalidCertificate(E::UnknownIssuer) => Self::UnknownIssuer,
-            // A self-signed certificate is usually a CA. The kind of that error is only in its text.
-            error if error.to_string().contains("CaUsedAsEndEntity") => Self::UnknownIssuer,
             error => Self::Other(error.to_string()),
         }
     }
 }
 
-/// Accepts any certificate in the handshake, and none from a peer that connects to us. The caller must [`verify`] it.
-#[derive(Debug)]
-pub(crate) struct Deferred;
-
-impl Judge for Deferred {
-    fn judge(&self, _: &Shown<'_>) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn insists(&self) -> bool {
-        false
-    }
-}
-
-/// The verifier for both ends of a handshake.
-pub(crate) fn deferred() -> Arc<Verifier<Deferred>> {
-    Arc::new(Verifier(Deferred))
-}
-
-/// Verifies the chain of a server that we have connected to, and its name.
-pub(crate) fn verify(
-    chain: &[CertificateDer<'_>],
-    domain: &str,
-    roots: &RootCertStore,
-) -> Result<(), CertificateFault> {
-    let shown = shown(chain)?;
-    shown.issued_by(roots)?;
-    verify_name(shown.certificate, domain)
-}
-
-/// Verifies the chain of a server that has connected to us. Either the server usage or the client usage is sufficient.
-pub(super) fn verify_chain(
-    chain: &[CertificateDer<'_>],
-    roots: &Arc<RootCertStore>,
-) -> Result<(), CertificateFault> {
-    use CertificateError::{InvalidPurpose, InvalidPurposeContext};
-    let shown = shown(chain)?;
-    match shown.issued_by(roots) {
-        Err(Error::InvalidCertificate(InvalidPurpose | InvalidPurposeContext { .. })) => {
-            let clients =
-                WebPkiClientVerifier::builder_with_provider(Arc::clone(roots), provider());
-            let clients = clients
-                .build()
-                .map_err(|_| CertificateFault::UnknownIssuer)?;
-            clients.verify_client_cert(shown.certificate, shown.intermediates, shown.now)?;
-            Ok(())
-        }
-        other => Ok(other.map(drop)?),
-    }
-}
-
-/// Checks that a certificate is valid for a normalised domain.
-pub(super) fn verify_name(
-    certificate: &CertificateDer<'_>,
-    domain: &str,
-) -> Result<(), CertificateFault> {
-    let parsed = ParsedCertificate::try_from(certificate)?;
-    let ascii = ascii_name(domain);
-    let name = ascii
-        .as_deref()
-        .and_then(|it| ServerName::try_from(it).ok());
-    match name.is_some_and(|name| verify_server_name(&parsed, &name).is_ok()) {
-        true => Ok(()),
-        false => Err(CertificateFault::WrongName(domain.to_owned())),
-    }
-}
-
-fn shown<'a>(chain: &'a [CertificateDer<'a>]) -> Result<Shown<'a>, CertificateFault> {
-    let (certificate, intermediates) = chain.split_first().ok_or(CertificateFault::Missing)?;
-    Ok(Shown {
-        certificate,
-        intermediates,
-        now: UnixTime::now(),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::security::tls::test_pki::{Leaf, TestPki};
-
-    #[test]
-    fn a_certificate_needs_a_trusted_issuer_the_name_and_one_of_both_usages() {
-        use CertificateFault::{Expired, Missing, UnknownIssuer, WrongName};
-        let (pki, mut roots) = (TestPki::new(), RootCertStore::empty());
-        roots.add(pki.read_der("ca")).expect("a CA");
-        let roots = Arc::new(roots);
-        let leaf = || Leaf {
-            dns: &["b.test", "*.b.test", "xn--bcher-kva.test"],
-            ..Leaf::default()
+impl Trust {
+    /// Trusts the `system` CAs and the `authorities` for all domains, and each entry of `by_domain` for its domain. The texts are PEM.
+    pub(crate) fn new(
+        mut system: RootCertStore,
+        authorities: &str,
+        by_domain: &BTreeMap<String, String>,
+    ) -> Arc<Self> {
+        let read = |text: &str| pem::certificates(text.as_bytes()).unwrap_or_default();
+        let certificates = read(authorities);
+        system.add_parsable_certificates(certificates.iter().cloned());
+        let general = Trusted {
+            anchors: system.roots,
+            certificates,
         };
-        pki.issue(
-            "server",
-            &Leaf {
-                server_only: true,
-                ..leaf()
-            },
+
+        let of_domain = |text: &str| {
+            let (certificates, mut store) = (read(text), RootCertStore::empty());
+            let issuers = certificates
+                .iter()
+                .filter(|it| parse(it).is_ok_and(|it| may_issue(&it)));
+            store.add_parsable_certificates(issuers.cloned());
+            Trusted {
+                anchors: store.roots,
+                certificates,
+            }
+        };
+        let by_domain: BTreeMap<_, _> = by_domain
+            .iter()
+            .map(|(domain, text)| (domain.clone(), of_domain(text)))
+            .collect();
+
+        let (all, mut seen) = (
+            [&general].into_iter().chain(by_domain.values()),
+            HashSet::new(),
         );
-        pki.issue(
-            "client",
-            &Leaf {
-                client_only: true,
-                ..leaf()
-            },
-        );
-        pki.issue(
-            "old",
-            &Leaf {
-                until: 2001,
-                ..leaf()
-            },
-        );
-        pki.issue_foreign("foreign", &leaf());
-        pki.issue_self_signed("own");
-        for (name, expected) in [
-            ("server", Ok(())),
-            ("client", Ok(())),
-            ("old", Err(Expired)),
-            ("foreign", Err(UnknownIssuer)),
-            ("own", Err(UnknownIssuer)),
-        ] {
-            assert_eq!(
-                verify_chain(&[pki.read_der(name)], &roots),
-                expected,
-                "{name}"
-            );
-        }
-        assert_eq!(verify_chain(&[], &roots), Err(Missing));
-        let chain = [pki.read_der("server")];
-        for domain in ["b.test", "rooms.b.test", "bücher.test"] {
-            assert_eq!(verify(&chain, domain, &roots), Ok(()));
-        }
-        for domain in ["a.test", "x.rooms.b.test", "[::1]"] {
-            assert_eq!(
-                verify(&chain, domain, &roots),
-                Err(WrongName(domain.to_owned()))
-            );
-        }
-        assert!(verify(&[pki.read_der("client")], "b.test", &roots).is_err());
+        let anchors = all.flat_map(|it| &it.anchors).filter(|it| seen.insert(*it));
+        let anchors = anchors.cloned().collect();
+        Arc::new(Self {
+            general,
+            by_domain,
+            anchors,
+        })
     }
+
+    /// Whether no server can be verified.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.anchors.is_empty() && self.by_domain.is_empty()
+    }
+
+    /// Does the costly part, which is the same for all domains: it checks the dates and the signatures of a chain.
+    pub(crate) fn verify(
+        self: &Arc<Self>,
+        chain: &[CertificateDer<'_>],
+        side: Side,
+    ) -> Result<Verified, CertificateFault> {
+        let (certificate, intermediates) = chain.split_first().ok_or(CertificateFault::Missing)?;
+        let parsed = parse(certificate)?;
+        check_dates(&parsed)?;
+
+        let search = |usage| self.chains(certificate, intermediates, usage);
+        let chains = match search(KeyUsage::server_auth()) {
+            Err(webpki::Error::RequiredEkuNotFoundContext(_)) if side == Side::Client => {
+                search(KeyUsage::client_auth())
+            }
+            other => other,
+        };
+        let chains = chains.map_err(|error| match error {
+            _ if is_self_issued(&parsed) => CertificateFault::SelfSigned,
+            _ if parsed.version() != X509Version::V3 => {
+                webpki::Error::UnsupportedCertVersion.into()
+            }
+            error => error.into(),
+        });
+        Ok(Verified {
+            trust: Arc::clone(self),
+            certificate: certificate.clone().into_owned(),
+            chains,
+        })
+    }
+
+    /// All valid chains from a certificate to a CA that is trusted for any domain.
+    fn chains(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        usage: KeyUsage,
+    ) -> Result<Vec<Chain>, webpki::Error> {
+        let found = RefCell::new(Vec::new());
+        let note = |path: &VerifiedPath<'_>| {
+            let is_free = |it: &webpki::Cert<'_>| {
+                parse(&it.der()).is_ok_and(|it| matches!(it.name_constraints(), Ok(None)))
+            };
+            found.borrow_mut().push(Chain {
+                anchor: path.anchor().to_owned(),
+                is_constrained: path.anchor().name_constraints.is_some()
+                    || !path.intermediate_certificates().all(is_free),
+            });
+            // The error continues the search.
+            Err(webpki::Error::UnknownIssuer)
+        };
+
+        let leaf = EndEntityCert::try_from(certificate)?;
+        let ended = leaf.verify_for_usage(
+            ALGORITHMS.all,
+            &self.anchors,
+            intermediates,
+            UnixTime::now(),
+            usage,
+            None,
+            Some(&note),
+        );
+        match (ended, found.take()) {
+            (Err(error), found) if found.is_empty() => Err(error),
+            (_, found) => Ok(found),
+        }
+    }
+}
+
+impl Verified {
+    /// Checks that the certificate is valid for a normalised domain.
+    pub(crate) fn proves(&self, domain: &str) -> Result<(), CertificateFault> {
+        let naming = Naming::of(&self.certificate, domain)
+            .ok_or_else(|| CertificateFault::WrongName(domain.to_owned()))?;
+        let own = || with_parents(domain).filter_map(|it| self.trust.by_domain.get(it));
+        let general = &self.trust.general;
+
+        // No CA vouches for a common name to the public (RFC 9525, 2).
+        let counts = |trusted: &Trusted| self.rests_on(trusted, naming == Naming::Dns);
+        if own().any(counts) || (naming != Naming::Common && counts(general)) {
+            return Ok(());
+        }
+
+        self.chains.as_ref().map_err(Clone::clone)?;
+        if counts(general) {
+            Err(CertificateFault::OnlyCommonName(domain.to_owned()))
+        } else if own().chain([general]).any(|it| self.rests_on(it, true)) {
+            Err(CertificateFault::NoDnsName(domain.to_owned()))
+        } else {
+            Err(CertificateFault::UnknownIssuer)
+        }
+    }
+
+    /// Whether the certificate or its issuer is trusted for any domain.
+    pub(crate) fn is_trusted(&self) -> bool {
+        let mut all = self.trust.by_domain.values().chain([&self.trust.general]);
+        self.chains.is_ok() || all.any(|it| it.certificates.contains(&self.certificate))
+    }
+
+    /// Whether the certificate is self-signed, or no trusted CA has issued it.
+    pub(crate) const fn has_unknown_issuer(&self) -> bool {
+        matches!(
+            self.chains,
+            Err(CertificateFault::UnknownIssuer | CertificateFault::SelfSigned)
+        )
+    }
+
+    fn rests_on(&self, trusted: &Trusted, allows_constraints: bool) -> bool {
+        let mut chains = self.chains.iter().flatten();
+        trusted.certificates.contains(&self.certificate)
+            || chains.any(|it| {
+                (allows_constraints || !it.is_constrained) && trusted.anchors.contains(&it.anchor)
+            })
+    }
+}
+
+/// Checks that trusting one of these certificates can admit a server of a domain or of its subdomains. Returns the fault of the first.
+pub(crate) fn check_usable(
+    certificates: &[CertificateDer<'_>],
+    domain: &str,
+) -> Result<(), CertificateFault> {
+    let check = |certificate| {
+        let parsed = parse(certificate)?;
+        if check_dates(&parsed) == Err(CertificateFault::Expired) {
+            return Err(CertificateFault::Expired);
+        }
+        let is_named =
+            Naming::of(certificate, domain).is_some() || names::has_subdomain(&parsed, domain);
+        match may_issue(&parsed) || is_named {
+            true => Ok(()),
+            false => Err(CertificateFault::WrongName(domain.to_owned())),
+        }
+    };
+    let results = certificates.iter().map(check);
+    let best = results.reduce(|first, next| next.or(first));
+    best.unwrap_or(Err(CertificateFault::Missing))
+}
+
+/// A domain, and each domain above it.
+pub(super) fn with_parents(domain: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(domain), |it| Some(it.split_once('.')?.1))
+}
+
+fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, CertificateFault> {
+    match X509Certificate::from_der(certificate) {
+        Ok(([], parsed)) => Ok(parsed),
+        _ => Err(CertificateFault::Malformed),
+    }
+}
+
+fn check_dates(certificate: &X509Certificate<'_>) -> Result<(), CertificateFault> {
+    let (validity, now) = (certificate.validity(), ASN1Time::now().timestamp());
+    match now {
+        _ if now < validity.not_before.timestamp() => Err(CertificateFault::NotValidYet),
+        _ if now > validity.not_after.timestamp() => Err(CertificateFault::Expired),
+        _ => Ok(()),
+    }
+}
+
+fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
+    certificate.subject().as_raw() == certificate.issuer().as_raw()
+}
+
+/// Whether it is a CA. Old root CAs have no basic constraints.
+fn may_issue(certificate: &X509Certificate<'_>) -> bool {
+    let constraints = certificate.basic_constraints().ok().flatten();
+    constraints.map_or_else(|| is_self_issued(certificate), |it| it.value.ca)
 }

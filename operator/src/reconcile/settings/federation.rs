@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{FederationChange, MAX_BLOCKED_PER_REQUEST, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, hash, needs_upgrade, no_leader};
+use super::{Results, Run, Setting, State, hash, level, needs_upgrade, no_leader};
 use crate::crd::XmppClusterSpec;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
@@ -122,7 +123,8 @@ async fn send_domains(
 
 async fn send_settings(run: &mut Run<'_>) -> Result<()> {
     let held = run.request(call::ShowFederation {}).await?.settings;
-    let (wanted, faults) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held);
+    let level = Level(level(run.leader));
+    let (wanted, faults) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held, level);
     run.faults.extend(faults);
     let change = held.change_to(&wanted);
     if change == FederationChange::default() {

@@ -104,6 +104,26 @@ async fn a_wrong_entry_is_reported_and_does_not_hold_back_a_stricter_mode() {
 }
 
 #[tokio::test]
+async fn trust_for_a_domain_waits_for_its_level_and_ends_only_with_its_entry() {
+    let (mut world, member) = started("127.88.0.247").await;
+    let trusted = |member: &Member| member.state().settings.federation.trusted.len();
+    let entry = json!({ "domain": "b.test", "ca": { "configMapRef": { "name": "gone" } } });
+    member.state().level = 6;
+    edit(&mut world, json!({ "mode": "List", "trusted": [entry] })).await;
+    assert_eq!(mode(&member), Some(FederationMode::List));
+    assert_eq!(world.condition("FederationReady").1, "WaitsForLevel");
+
+    member.state().level = 7;
+    member.state().settings.federation.trusted = [("b.test".to_owned(), "PEM".to_owned())].into();
+    edit(&mut world, json!({ "trusted": [entry] })).await;
+    assert_eq!(world.condition("FederationReady").1, "ConfigMapMissing");
+    assert_eq!(trusted(&member), 1);
+
+    edit(&mut world, json!({ "trusted": null })).await;
+    assert_eq!(trusted(&member), 0);
+}
+
+#[tokio::test]
 async fn a_missing_bridge_is_no_fault_if_its_name_is_assigned_to_an_application() {
     let (mut world, member) = started("127.88.0.233").await;
     member.state().level = 6;

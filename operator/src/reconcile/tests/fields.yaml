@@ -500,6 +500,14 @@ groups:
       addresses.0.host: two.b.test
       addresses.0.port: 443
       addresses.0.directTLS: true
+  - at: {federation.trusted.0: {}}
+    level: 7
+    given: {domain: b.test, ca: {secretRef: {name: tls1}}}
+    rows: {domain: c.test, ca.secretRef.name: tls2, ca.secretRef.key: other.crt}
+  - at: {federation.trusted.0: {}}
+    level: 7
+    given: {domain: b.test, ca: {configMapRef: {name: tls1}}}
+    rows: {ca.configMapRef.name: tls2, ca.configMapRef.key: other.crt}
 
   # Web pages
   - at: {web: {}}

@@ -24,6 +24,10 @@ pub struct Federation {
     pub bridges: BTreeSet<String>,
     /// CA certificates in PEM format that are trusted for remote servers, in addition to the system CAs.
     pub ca: String,
+    /// By remote domain, the certificates and CAs in PEM format that are trusted only for that domain and its subdomains.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub trusted: BTreeMap<String, String>,
     /// The private or loopback networks in which DNS may place remote servers, such as `10.0.0.0/8`.
     pub allowed_networks: BTreeSet<String>,
     /// The addresses that replace DNS, by remote domain.
@@ -102,6 +106,11 @@ pub struct FederationChange {
     /// Replaces the additional CA certificates, in PEM format. An empty string removes them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
+    /// Replaces the certificates and CAs that are trusted only for each of these remote domains and its subdomains, in PEM format.
+    /// `null` removes them. Requires level 7.
+    #[cfg(feature = "v0_5")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub trusted: BTreeMap<String, Option<String>>,
     /// Whether each of these networks is allowed.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub allowed_networks: BTreeMap<String, bool>,
@@ -158,7 +167,6 @@ impl Federation {
         };
         let policy = |of: &Self, name: &str| of.domains.get(name).cloned().unwrap_or_default();
         let domains = self.domains.keys().chain(wanted.domains.keys());
-        let addresses = self.addresses.keys().chain(wanted.addresses.keys());
         FederationChange {
             domains: domains
                 .filter(|it| policy(self, it) != policy(wanted, it))
@@ -168,12 +176,23 @@ impl Federation {
             bridges: toggled(&self.bridges, &wanted.bridges),
             ca: (self.ca != wanted.ca).then(|| wanted.ca.clone()),
             allowed_networks: toggled(&self.allowed_networks, &wanted.allowed_networks),
-            addresses: addresses
-                .filter(|it| self.addresses.get(*it) != wanted.addresses.get(*it))
-                .map(|it| (it.clone(), wanted.addresses.get(it).cloned()))
-                .collect(),
+            addresses: replaced(&self.addresses, &wanted.addresses),
+            #[cfg(feature = "v0_5")]
+            trusted: replaced(&self.trusted, &wanted.trusted),
         }
     }
+}
+
+/// The entries that differ, each with its new value, if it has one.
+fn replaced<T: Clone + PartialEq>(
+    old: &BTreeMap<String, T>,
+    new: &BTreeMap<String, T>,
+) -> BTreeMap<String, Option<T>> {
+    let keys = old.keys().chain(new.keys());
+    let differing = keys.filter(|it| old.get(*it) != new.get(*it));
+    differing
+        .map(|it| (it.clone(), new.get(it).cloned()))
+        .collect()
 }
 
 /// The federation settings, and their effect on each member.

@@ -48,12 +48,18 @@ pub(crate) struct Options {
     /// Stop a bridge from federating.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = typed_name)]
     no_bridge: Vec<String>,
-    /// PEM file with CAs to trust for remote servers, in addition to the system CAs. Replaces the previous file.
+    /// PEM file with CAs to trust for all remote servers, in addition to the system CAs. Replaces the previous file.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Trust only the system CAs.
+    /// Stop trusting the CAs of --ca-file.
     #[arg(long, conflicts_with = "ca_file")]
     no_ca: bool,
+    /// Trust the certificates or CAs in a PEM file only for this remote domain and its subdomains. Replaces the domain's previous file.
+    #[arg(long, value_name = "REMOTE=FILE", value_parser = trusted_file)]
+    trust: Vec<(String, PathBuf)>,
+    /// Stop trusting the file of a remote domain, and close the streams that depend on it.
+    #[arg(long, value_name = "REMOTE", value_parser = remote)]
+    no_trust: Vec<String>,
     /// Allow connections to remote servers in a private network, such as 10.0.0.0/8.
     #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
     allow_network: Vec<Network>,
@@ -102,6 +108,7 @@ impl Options {
         self.check_contradictions(first)?;
         self.check_networks(&before.settings)?;
         self.check_addresses(&before.settings)?;
+        self.check_trust(&before.settings)?;
         let default = [first.to_owned()];
         let names = if self.domains.is_empty() {
             &default[..]
@@ -127,9 +134,13 @@ impl Options {
             domains.insert(name.clone(), policy);
         }
         let ca = match &self.ca_file {
-            Some(file) => Some(ca(file)?),
+            Some(file) => Some(certificates(file)?),
             None => self.no_ca.then(String::new),
         };
+        let mut trusted = BTreeMap::from_iter(self.no_trust.iter().map(|it| (it.clone(), None)));
+        for (remote, file) in &self.trust {
+            trusted.insert(remote.clone(), Some(certificates(file)?));
+        }
         let fixed = self.address.iter().chain(&self.direct_address);
         let fixed = fixed.map(|(name, at)| (name.clone(), Some(at.clone())));
         Ok(FederationChange {
@@ -137,6 +148,7 @@ impl Options {
             room_services: toggled(&self.open_rooms, &self.close_rooms),
             bridges: toggled(&self.bridge, &self.no_bridge),
             ca,
+            trusted,
             allowed_networks: toggled(&self.allow_network, &self.disallow_network),
             addresses: fixed
                 .chain(self.no_address.iter().map(|it| (it.clone(), None)))
@@ -224,11 +236,11 @@ fn toggled<T: ToString>(on: &[T], off: &[T]) -> BTreeMap<String, bool> {
         .collect()
 }
 
-fn ca(file: &std::path::Path) -> Result<String, Failure> {
+fn certificates(file: &std::path::Path) -> Result<String, Failure> {
     let text = prompt::read_text(file)?;
     match xmpp_files::pem::has_key(&text) {
         true => Err(Failure::Usage(format!(
-            "{}: contains a private key; pass a file with only CA certificates",
+            "{}: contains a private key; pass a file with only certificates",
             prompt::name_of(file)
         ))),
         // An empty text would remove the CAs.
@@ -245,6 +257,15 @@ fn remote(text: &str) -> Result<String, String> {
         true => Err("must be a domain without a wildcard".to_owned()),
         false => blocklist::domain(text),
     }
+}
+
+fn trusted_file(text: &str) -> Result<(String, PathBuf), String> {
+    let parts = text.split_once('=').filter(|(_, file)| !file.is_empty());
+    let (name, file) = parts.ok_or("must be REMOTE=FILE")?;
+    // A shell does not expand `~` in the middle of a word.
+    let home = file.strip_prefix("~/").zip(std::env::home_dir());
+    let file = home.map_or_else(|| file.into(), |(below, home)| home.join(below));
+    Ok((remote(name)?, file))
 }
 
 fn address(text: &str, direct_tls: bool) -> Result<(String, RemoteAddress), String> {
@@ -347,6 +368,7 @@ mod tests {
             ("set --disallow b.test", "list"),
             ("enable --push", "off"),
             ("set --push=false", "open"),
+            ("set --no-trust b.test", "open"),
         ] {
             assert!(change(line, json!({ "mode": mode })).is_err(), "{line}");
         }

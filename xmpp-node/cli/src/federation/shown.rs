@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
+use xmpp_doctor::certificate::Certificate;
 use xmpp_doctor::{Finding, Platform, Severity};
+use xmpp_node::security::tls::fingerprint;
 use xmpp_node_api::admin::{
     FederationLinks, FederationMember, FederationMode, FederationPolicy, FederationState,
     SpamReport,
@@ -134,6 +136,11 @@ impl Shown {
                 settings.ca.matches("-----BEGIN").count().to_string(),
             );
         }
+        for (remote, pem) in &settings.trusted {
+            for it in xmpp_files::pem::certificates(pem.as_bytes()).unwrap_or_default() {
+                row("Trusted", format!("for {remote}: {}", certificate(&it)));
+            }
+        }
         for (remote, it) in &settings.addresses {
             let tls = if it.direct_tls {
                 "direct TLS"
@@ -214,6 +221,17 @@ fn policy(policy: &FederationPolicy) -> String {
         text += "; strangers are rejected";
     }
     text
+}
+
+fn certificate(der: &[u8]) -> String {
+    let about = Certificate::parse(der).map(|it| {
+        let tense = match it.not_after < Timestamp::now() {
+            true => "EXPIRED",
+            false => "expires",
+        };
+        format!("{}, {tense} {} UTC, ", it.subject, it.not_after.shown())
+    });
+    format!("{}SHA-256 {}", about.unwrap_or_default(), fingerprint(der))
 }
 
 fn joined<T: ToString>(items: &BTreeSet<T>) -> String {

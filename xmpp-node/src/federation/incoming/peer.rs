@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Instant, timeout};
 use tracing::debug;
@@ -15,7 +14,7 @@ use xmpp_core::stream::server::incoming::{Authority, Pair, Refusal};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use crate::federation::Federation;
-use crate::federation::trust::{self, CertificateFault};
+use crate::federation::trust::{CertificateFault, Side, Trust, Verified};
 use crate::runtime::admission::{Source, Unauthenticated};
 use crate::runtime::workers::Requester;
 use crate::security::tls::validity;
@@ -28,10 +27,9 @@ pub(super) struct Peer {
     source: Source,
     requester: Requester,
     chain: Arc<[CertificateDer<'static>]>,
-    /// Whether a trusted CA has issued the certificate.
-    trust: Result<(), CertificateFault>,
-    /// The CAs with which that was decided.
-    roots: Option<Arc<RootCertStore>>,
+    verified: Result<Verified, CertificateFault>,
+    /// What was trusted when the certificate was verified.
+    roots: Option<Arc<Trust>>,
     /// When the certificate expires.
     pub(super) expires: Option<Instant>,
 }
@@ -49,7 +47,7 @@ impl Peer {
             source,
             requester,
             chain: chain.into(),
-            trust: Err(CertificateFault::Missing),
+            verified: Err(CertificateFault::Missing),
             roots: None,
             expires: None,
         }
@@ -64,28 +62,33 @@ impl Peer {
         // The remaining validity is rounded down, and a certificate is valid during its last second.
         self.expires = Instant::now().checked_add(validity(leaf) + Duration::from_secs(2));
         self.verify().await;
-        if self.trust.is_ok() {
+        if self.verified.as_ref().is_ok_and(Verified::is_trusted) {
             let contact = &self.federation.context.contact;
             let _ = timeout(contact.patience(CATCH_UP), contact.caught_up()).await;
         }
     }
 
-    /// The error that ends the stream after a change of the settings, if none of its pairs is allowed any more. `apply` discards the
-    /// stanzas of a pair that is closed while others remain.
+    /// The error that ends the stream after a change of the settings, if none of its pairs is allowed any more, or if its certificate
+    /// no longer proves one of them. `apply` discards the stanzas of a pair that is closed while others remain, but knows no certificates.
     pub(super) async fn recheck(&mut self, pairs: &[Pair]) -> Option<StreamError> {
         if !federation::is_enabled(&self.federation.context.applied.router()) {
             let error = StreamError::new(StreamCondition::HostGone);
             return Some(error.with_text("federation is disabled on this server"));
         }
         self.verify().await;
-        let mut last = None;
+
+        let (mut last, mut is_needed) = (None, false);
         for pair in pairs {
             match self.admits(pair) {
-                Ok(()) | Err(Refusal::Limit) => return None,
+                Ok(()) | Err(Refusal::Limit) => is_needed = true,
+                Err(refusal @ Refusal::Certificate(_)) => {
+                    (last, is_needed) = (Some((pair, refusal)), false);
+                    break;
+                }
                 Err(refusal) => last = Some((pair, refusal)),
             }
         }
-        let (pair, refusal) = last?;
+        let (pair, refusal) = last.filter(|_| !is_needed)?;
         self.refused(pair, &refusal);
         Some((&refusal).into())
     }
@@ -99,8 +102,8 @@ impl Peer {
         {
             self.roots = Some(Arc::clone(&roots));
             let chain = Arc::clone(&self.chain);
-            let verify = move || trust::verify_chain(&chain, &roots);
-            self.trust = self.requester.run(verify).await;
+            let verify = move || roots.verify(&chain, Side::Client);
+            self.verified = self.requester.run(verify).await;
         }
     }
 
@@ -157,10 +160,9 @@ impl Authority for Peer {
     }
 
     fn admits(&self, Pair { local, remote }: &Pair) -> Result<(), Refusal> {
-        let leaf = self.chain.first().ok_or(CertificateFault::Missing);
-        self.trust
-            .clone()
-            .and_then(|()| trust::verify_name(leaf?, remote))
+        let verified = self.verified.as_ref().map_err(Clone::clone);
+        verified
+            .and_then(|it| it.proves(remote))
             .map_err(|fault| Refusal::Certificate(fault.to_string()))?;
         let router = self.federation.context.applied.router();
         router.admits_remote(local, remote).map_err(|it| match it {

@@ -5,10 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
@@ -21,14 +21,14 @@ use xmpp_node_api::admin::TrialStep;
 use super::discovery::{Candidate, literal};
 use super::failure::Failure;
 use super::network::{Network, Socket};
-use crate::federation::trust;
+use crate::federation::trust::{self, Side, Trust};
 use crate::runtime::workers::{Rank, Requester};
 use crate::security::tls::provider;
 
 /// What a link needs to verify the peer, and to authenticate a local domain.
 #[derive(Debug, Clone)]
 pub(crate) struct Credentials {
-    pub(crate) roots: Arc<RootCertStore>,
+    pub(crate) roots: Arc<Trust>,
     pub(crate) certificate: Arc<CertifiedKey>,
     pub(crate) dialback: DialbackSecret,
 }
@@ -218,7 +218,7 @@ async fn secure(
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites of the default versions")
         .dangerous()
-        .with_custom_certificate_verifier(trust::deferred())
+        .with_custom_certificate_verifier(trust::deferred_for_servers())
         .with_client_cert_resolver(Arc::new(certificate));
     // A resumed session would show no certificate to verify.
     config.resumption = Resumption::disabled();
@@ -233,7 +233,9 @@ async fn secure(
                 .unwrap_or_else(|| Failure::new(LinkFault::Tls, format!("TLS failed: {error}")))
         })?;
         let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();
-        trust::verify(chain, &remote, &roots)
+        roots
+            .verify(chain, Side::Server)
+            .and_then(|it| it.proves(&remote))
             .map_err(|it| Failure::new(LinkFault::Certificate, format!("the certificate {it}")))?;
         Ok(Box::new(socket) as Box<dyn Socket>)
     };

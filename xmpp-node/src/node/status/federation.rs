@@ -16,7 +16,7 @@ use xmpp_node_api::status::{
 use xmpp_node_api::time::Timestamp;
 
 use crate::federation::system_roots;
-use crate::federation::trust::{self, CertificateFault};
+use crate::federation::trust::{Side, Trust};
 use crate::node::Node;
 
 /// The number of failing links that the status names.
@@ -117,10 +117,10 @@ impl Node {
         if is_checked {
             return;
         }
-        let roots = system_roots().await;
-        let verdicts = chains.iter().filter_map(|(chain, name)| {
-            let is_private =
-                trust::verify(chain, name, &roots) == Err(CertificateFault::UnknownIssuer);
+        let trust = Trust::new(system_roots().await, "", &[].into());
+        let verdicts = chains.iter().filter_map(|(chain, _)| {
+            let verified = trust.verify(chain, Side::Server);
+            let is_private = verified.is_ok_and(|it| it.has_unknown_issuer());
             Some((chain.first()?.clone(), is_private))
         });
         *self.private_issuers.known() = verdicts.collect();

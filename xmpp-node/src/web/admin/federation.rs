@@ -101,10 +101,12 @@ fn settings(settings: &Federation) -> Markup {
          `spec.federation` on Kubernetes.",
         "Federation is disabled. To enable it, set `spec.federation`.",
     );
+    let trusted = settings.trusted.keys().cloned().collect();
     let others = [
         ("Open room services", &settings.room_services),
         ("Bridges", &settings.bridges),
         ("Allowed networks", &settings.allowed_networks),
+        ("Domains with their own trusted certificates", &trusted),
     ];
     let others = others.into_iter().filter(|(_, it)| !it.is_empty());
     html! {

@@ -18,6 +18,7 @@ impl Options {
             usize::from(self.ca_file.is_some() || self.no_ca),
             self.allow_network.len() + self.disallow_network.len(),
             self.address.len() + self.direct_address.len() + self.no_address.len(),
+            self.trust.len() + self.no_trust.len(),
             self.abuse_address.len(),
         ];
         let (message, fix) = match self.domains.first() {
@@ -134,6 +135,25 @@ impl Options {
             Some(unknown) => Err(Failure::refused(
                 format!("--no-address: {unknown} has no fixed address"),
                 "check the addresses with `xmpp federation show`",
+            )),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn check_trust(&self, before: &Federation) -> Result<(), Failure> {
+        let mut remotes = self.trust.iter().map(|it| &it.0).chain(&self.no_trust);
+        let mut seen = BTreeSet::new();
+        if let Some(twice) = remotes.find(|it| !seen.insert(*it)) {
+            return Err(Failure::Usage(format!(
+                "--trust and --no-trust name {twice} more than once; to trust several certificates for a domain, put them into one file"
+            )));
+        }
+
+        let mut withdrawn = self.no_trust.iter();
+        match withdrawn.find(|it| !before.trusted.contains_key(*it)) {
+            Some(unknown) => Err(Failure::refused(
+                format!("--no-trust: {unknown} has no trusted certificates of its own"),
+                "check the domains with `xmpp federation show`",
             )),
             None => Ok(()),
         }

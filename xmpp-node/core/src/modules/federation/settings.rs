@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::policy::is_room_service;
-use crate::router::{ChecksumHasher, ChecksumInput, ConfigureError, Router};
+use crate::router::{Added, ChecksumHasher, ChecksumInput, ConfigureError, Level, Router};
 
 /// The maximum number of blocked domains, allowed domains and fixed addresses together.
 pub const MAX_LISTED: usize = 20_000;
-/// The maximum size of [`Settings::authorities`].
+/// The maximum size of [`Settings::authorities`], and that of all of [`Settings::trusted`].
 pub const MAX_AUTHORITY_BYTES: usize = 256 << 10;
 /// The maximum number of [`Settings::networks`].
 pub const MAX_NETWORKS: usize = 256;
@@ -31,6 +31,8 @@ pub struct Settings {
     pub networks: BTreeSet<String>,
     /// The addresses that replace DNS, by remote domain.
     pub addresses: BTreeMap<String, Address>,
+    /// The certificates and CAs that are trusted only for one remote domain and its subdomains, in PEM.
+    pub trusted: Added<{ Level::DOMAIN_TRUST.0 }, BTreeMap<String, String>>,
 }
 
 /// With whom a domain of users federates.
@@ -98,6 +100,8 @@ pub enum Change {
     Address(String, Option<Address>),
     /// Changes nothing, but refuses the command unless a local domain has this mode.
     ExpectMode(String, Mode),
+    /// Sets or removes the entry of a remote domain in [`Settings::trusted`].
+    Trust(String, Option<String>),
 }
 
 impl Settings {
@@ -142,14 +146,24 @@ impl Settings {
                     return Err(ConfigureError::Changed);
                 }
             }
+            Change::Trust(remote, pem) => {
+                let trusted = self.trusted.get_mut(router.level());
+                let trusted = trusted.ok_or(ConfigureError::LevelTooLow)?;
+                match pem {
+                    Some(pem) => trusted.insert(remote, pem),
+                    None => trusted.remove(&remote),
+                };
+            }
         }
         Ok(())
     }
 
     pub(super) fn check_size(&self) -> Result<(), ConfigureError> {
         let allowed: usize = self.domains.values().map(|it| it.allowed.len()).sum();
+        let trusted: usize = self.trusted.iter().map(|it| it.0.len() + it.1.len()).sum();
         let fits = allowed + self.blocked.len() + self.addresses.len() <= MAX_LISTED
             && self.authorities.len() <= MAX_AUTHORITY_BYTES
+            && trusted <= MAX_AUTHORITY_BYTES
             && self.networks.len() <= MAX_NETWORKS;
         fits.then_some(()).ok_or(ConfigureError::Full)
     }

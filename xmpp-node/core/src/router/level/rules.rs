@@ -293,6 +293,8 @@ impl Level {
     pub const FOCUS_REQUEST_FILTER: Self = V0_5;
     /// The stored token keys of a domain can be on the curve P-521.
     pub const P521_KEYS: Self = V0_5;
+    /// Certificates and CAs can be trusted for one remote domain.
+    pub const DOMAIN_TRUST: Self = V0_5;
     /// Applications, and the commands that change a roster.
     pub const APPLICATIONS: Self = V0_5;
     /// The sealed upload settings can name the addressing style of the bucket.

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{
-    self, Address, Change, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
+    self, Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{ConfigureError, Level, Router};
@@ -18,6 +19,7 @@ use xmpp_node_client::nearest::instead;
 
 use super::remote_domain;
 use crate::admin::requests::jitsi::Names;
+use crate::federation::trust;
 use crate::node::Node;
 use crate::node::status::federation::mode;
 use crate::replication::consensus::ConsensusError;
@@ -36,6 +38,7 @@ impl Node {
             }
             changes.extend(of_services(&router, &wanted.room_services)?);
             changes.extend(of_bridges(&router, first, &wanted.bridges)?);
+            changes.extend(of_trust(&router, &wanted.trusted)?);
             changes.extend(of_connections(federation::settings(&router), wanted)?);
             changes
         };
@@ -47,12 +50,16 @@ impl Node {
         if changes.is_empty() {
             return Ok(());
         }
+        let level = match changes.iter().any(|it| matches!(it, Change::Trust(..))) {
+            true => Level::DOMAIN_TRUST,
+            false => Level::FEDERATION,
+        };
         let command = federation::Command(changes).into();
-        let done = self.configure_at_level(&command, Level::FEDERATION).await;
+        let done = self.configure_at_level(&command, level).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
                 ErrorCode::Conflict,
-                format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, and to {MAX_NETWORKS} networks"),
+                format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
             )
             .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
             ConsensusError::Refused(ConfigureError::Unknown) => AdminError::new(
@@ -61,7 +68,7 @@ impl Node {
             )
             .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
             ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
-            error => self.level_failure(error, Level::FEDERATION),
+            error => self.level_failure(error, level),
         })
     }
 }
@@ -93,6 +100,7 @@ pub(super) fn shown(settings: &Settings) -> Federation {
         room_services: settings.services.clone(),
         bridges: settings.bridges.clone(),
         ca: settings.authorities.clone(),
+        trusted: (*settings.trusted).clone(),
         allowed_networks: settings.networks.clone(),
         addresses: addresses.collect(),
     }
@@ -225,6 +233,39 @@ fn of_bridges(
         .collect())
 }
 
+/// The changes of the certificates that are trusted for single domains.
+fn of_trust(
+    router: &Router,
+    wanted: &BTreeMap<String, Option<String>>,
+) -> Result<Vec<Change>, AdminError> {
+    let (old, mut named) = (&federation::settings(router).trusted, BTreeMap::new());
+    for (typed, pem) in wanted {
+        let remote = remote_domain("trusted", typed)?;
+        if named.insert(remote, pem.as_ref()).is_some() {
+            let text = format!("trusted: {typed} occurs in two spellings");
+            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix("name it once"));
+        }
+    }
+    named.retain(|remote, pem| old.get(remote) != *pem);
+
+    let mut changes = Vec::new();
+    for (remote, pem) in named {
+        let usable = |pem: &String| {
+            trust::check_usable(&certificates(pem)?, &remote)
+                .map_err(|fault| format!("the certificate {fault}"))
+        };
+        pem.map_or(Ok(()), usable).map_err(|fault| {
+            AdminError::new(ErrorCode::Invalid, format!("trusted.{remote}: {fault}")).with_fix(
+                format!(
+                    "specify a current certificate for {remote}, or that of its CA, in PEM format"
+                ),
+            )
+        })?;
+        changes.push(Change::Trust(remote, pem.cloned()));
+    }
+    Ok(changes)
+}
+
 /// The changes of CAs, networks and fixed addresses.
 fn of_connections(old: &Settings, wanted: FederationChange) -> Result<Vec<Change>, AdminError> {
     let mut changes = Vec::new();
@@ -288,17 +329,19 @@ fn check_ca(pem: &str) -> Result<(), String> {
     if pem.is_empty() {
         return Ok(());
     }
+    let mut roots = RootCertStore::empty();
+    certificates(pem)?
+        .into_iter()
+        .try_for_each(|it| roots.add(it))
+        .map_err(|it| it.to_string())
+}
+
+fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     // Every reader of the settings could see it.
     if xmpp_files::pem::has_key(pem) {
         return Err("contains a private key".to_owned());
     }
-    let certificates =
-        xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| it.to_string())?;
-    let mut roots = RootCertStore::empty();
-    certificates
-        .into_iter()
-        .try_for_each(|it| roots.add(it))
-        .map_err(|it| it.to_string())
+    xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| it.to_string())
 }
 
 fn reject_jitsi(router: &Router, field: &str, domain: &str) -> Result<(), AdminError> {

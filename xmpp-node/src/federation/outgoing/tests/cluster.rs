@@ -30,6 +30,7 @@ use super::super::negotiation::Credentials;
 use super::super::{Host, Links};
 use super::network::MockNetwork;
 use crate::connection::{Completer, Welcome};
+use crate::federation::trust::Trust;
 use crate::observability::metrics::Metrics;
 use crate::replication::applied_state::AppliedState;
 use crate::replication::leader_contact::LeaderContact;
@@ -44,7 +45,7 @@ pub(super) const TARGET: &str = "host.test";
 const CLIENT: SessionId = SessionId(1);
 
 /// The CA, and certificates for the three names.
-static KEYS: LazyLock<(Arc<RootCertStore>, [Arc<CertifiedKey>; 3])> = LazyLock::new(|| {
+static KEYS: LazyLock<(Arc<Trust>, [Arc<CertifiedKey>; 3])> = LazyLock::new(|| {
     let (pki, mut roots) = (TestPki::new(), RootCertStore::empty());
     roots.add(pki.read_der("ca")).expect("a CA");
     let keys = [LOCAL, REMOTE, TARGET].map(|name| {
@@ -60,7 +61,7 @@ static KEYS: LazyLock<(Arc<RootCertStore>, [Arc<CertifiedKey>; 3])> = LazyLock::
         let certified = CertifiedKey::from_der(vec![pki.read_der(name)], key, &provider());
         Arc::new(certified.expect("they match"))
     });
-    (Arc::new(roots), keys)
+    (Trust::new(roots, "", &[].into()), keys)
 });
 
 /// The TLS of a server whose certificate is valid for [`REMOTE`] or [`TARGET`].

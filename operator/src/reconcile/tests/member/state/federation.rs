@@ -62,6 +62,10 @@ impl Settings {
                 toggle(&mut held.bridges, change.bridges);
                 toggle(&mut held.allowed_networks, change.allowed_networks);
                 held.ca = change.ca.unwrap_or_else(|| held.ca.clone());
+                for (domain, pem) in change.trusted {
+                    held.trusted.remove(&domain);
+                    held.trusted.extend(pem.map(|it| (domain, it)));
+                }
                 for (domain, address) in change.addresses {
                     held.addresses.remove(&domain);
                     held.addresses.extend(address.map(|it| (domain, it)));

@@ -27,6 +27,23 @@ fn without_federation_nothing_changes() {
 }
 
 #[test]
+fn trust_for_one_domain_needs_its_level_and_counts_in_the_digest() {
+    let trust = |pem: Option<&str>| vec![Change::Trust(REMOTE.to_owned(), pem.map(str::to_owned))];
+    let mut old = Place::new().at_level(Level(6));
+    let decided = old.harness.try_federation(trust(Some("PEM")));
+    assert_eq!(decided, Err(ConfigureError::LevelTooLow));
+
+    let mut place = Place::new();
+    let mut digest_after = |pem| {
+        assert_eq!(place.harness.try_federation(trust(pem)), Ok(()));
+        place.harness.router.configuration_digest()
+    };
+    let [none, one, other, removed] =
+        [None, Some("one"), Some("other"), None].map(&mut digest_after);
+    assert!(none != one && one != other && none == removed);
+}
+
+#[test]
 fn a_change_is_made_whole_or_not_at_all() {
     let mut place = Place::new();
     let name = |it: &str| it.to_owned();
@@ -39,6 +56,13 @@ fn a_change_is_made_whole_or_not_at_all() {
         (Change::Bridge(name(ROOMS), true), ConfigureError::Unknown),
         (
             Change::Authorities("x".repeat(federation::MAX_AUTHORITY_BYTES + 1)),
+            ConfigureError::Full,
+        ),
+        (
+            Change::Trust(
+                name(REMOTE),
+                Some("x".repeat(federation::MAX_AUTHORITY_BYTES)),
+            ),
             ConfigureError::Full,
         ),
         (
