@@ -239,6 +239,7 @@ def test_the_doctor_accepts_a_domain_certificate_from_another_ca(node: Node, tmp
     xmpp(node, f"domain set {DOMAIN} --certificate-file {certificate} --key-file {key}")
     report = run(node.binaries, "--socket", node.socket, "doctor", "--dns", node.cluster.dns)
     assert node.metric(f'xmpp_domain_certificate_expiry_seconds{{domain="{DOMAIN}"}}') > time.time()
+    assert node.metric(f'xmpp_domain_certificate_lifetime_seconds{{domain="{DOMAIN}"}}') == 90 * 86400
     assert "different_authorities" not in report.codes(), report.findings
 
 

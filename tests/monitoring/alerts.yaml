@@ -211,6 +211,10 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'xmpp_certificate_expiry_seconds{instance="a", certificate="component"}', values: 1213200x120}
+      - {series: 'xmpp_certificate_lifetime_seconds{instance="a", certificate="component"}', values: 7776000x120}
+      # This one is valid for 21 days, and is not yet due.
+      - {series: 'xmpp_certificate_expiry_seconds{instance="a", certificate="peer"}', values: 600000x120}
+      - {series: 'xmpp_certificate_lifetime_seconds{instance="a", certificate="peer"}', values: 1814400x120}
     alert_rule_test:
       - {eval_time: 50m, alertname: XmppCertificateExpires}
       - eval_time: 90m
@@ -419,6 +423,8 @@ tests:
       - {series: 'xmpp_acme_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", name="short.test"}', values: 0x180}
       - {series: 'xmpp_acme_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", name="short.test"}', values: 300000x180}
       - {series: 'xmpp_domain_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", domain="b.test"}', values: 1213200x180}
+      - {series: 'xmpp_domain_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", domain="short.test"}', values: 300000x180}
+      - {series: 'xmpp_domain_certificate_lifetime_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", domain="short.test"}', values: 576000x180}
     alert_rule_test:
       - {eval_time: 80m, alertname: XmppAcmeFails}
       - eval_time: 100m
@@ -444,6 +450,23 @@ tests:
             exp_annotations:
               summary: The certificate of the domain b.test in the XMPP cluster xmpp expires within two weeks.
               runbook_url: how-to/monitoring.md#xmppdomaincertificateexpires
+
+  # A certificate of 160 hours whose renewal fails is critical only in its last 20 hours.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x180}
+      - {series: 'xmpp_acme_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", name="a.test"}', values: 1x180}
+      - {series: 'xmpp_acme_certificate_expiry_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", name="a.test"}', values: 75600x180}
+      - {series: 'xmpp_acme_certificate_lifetime_seconds{namespace="calls", xmpp_cluster="xmpp", instance="a", name="a.test"}', values: 576000x180}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: XmppAcmeCertificateExpires}
+      - eval_time: 130m
+        alertname: XmppAcmeCertificateExpires
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, name: a.test, severity: critical}
+            exp_annotations:
+              summary: The certificate for a.test in the XMPP cluster xmpp cannot be renewed, and expires within a week.
+              runbook_url: how-to/monitoring.md#xmppacmecertificateexpires
 
   # The operator's pods are gone, and their metrics with them.
   - interval: 1m

@@ -31,6 +31,7 @@ ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operat
 RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
 #: The demo has no user directory, no ACME and no certificate of a domain. Tests in tests/interop read these metrics from real nodes.
 UNUSED = {"xmpp_directory_failing", "xmpp_acme_failing", "xmpp_acme_certificate_expiry_seconds", "xmpp_domain_certificate_expiry_seconds"}
+UNUSED |= {"xmpp_acme_certificate_lifetime_seconds", "xmpp_domain_certificate_lifetime_seconds"}
 #: Nor has it backups.
 UNUSED |= {"xmpp_backup_deadline_timestamp_seconds", "xmpp_backup_failing"}
 #: Nor webhooks.

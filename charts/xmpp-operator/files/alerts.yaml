@@ -125,14 +125,14 @@ groups:
           summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} are falling behind, and messages will soon be rejected.
           runbook_url: how-to/monitoring.md#xmppjournalfills
       - alert: XmppCertificateExpires
-        expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400
+        expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400 unless xmpp_certificate_expiry_seconds - time() > xmpp_certificate_lifetime_seconds / 6
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The {{ $labels.certificate }} certificate of the XMPP node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           runbook_url: how-to/monitoring.md#xmppcertificateexpires
       - alert: XmppDomainCertificateExpires
-        expr: max by (namespace, xmpp_cluster, domain) (xmpp_domain_certificate_expiry_seconds) - time() < 14 * 86400
+        expr: max by (namespace, xmpp_cluster, domain) (xmpp_domain_certificate_expiry_seconds) - time() < 14 * 86400 unless on (namespace, xmpp_cluster, domain) xmpp_domain_certificate_expiry_seconds - time() > xmpp_domain_certificate_lifetime_seconds / 6
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -146,7 +146,7 @@ groups:
           summary: The XMPP cluster {{ $labels.xmpp_cluster }} has been unable to get or renew the certificate for {{ $labels.name }} for an hour.
           runbook_url: how-to/monitoring.md#xmppacmefails
       - alert: XmppAcmeCertificateExpires
-        expr: max by (namespace, xmpp_cluster, name) (xmpp_acme_certificate_expiry_seconds and xmpp_acme_failing == 1 and ignoring (name) xmpp_ready == 1) - time() < 7 * 86400
+        expr: max by (namespace, xmpp_cluster, name) (xmpp_acme_certificate_expiry_seconds and xmpp_acme_failing == 1 and ignoring (name) xmpp_ready == 1) - time() < 7 * 86400 unless on (namespace, xmpp_cluster, name) xmpp_acme_certificate_expiry_seconds - time() > xmpp_acme_certificate_lifetime_seconds / 8
         for: 1h
         labels: {severity: critical}
         annotations:

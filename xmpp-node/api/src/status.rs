@@ -385,6 +385,10 @@ pub struct CertificateStatus {
     pub serial: String,
     /// When the certificate expires.
     pub not_after: Timestamp,
+    /// The length of its whole period of validity.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lifetime_seconds: Option<u64>,
     /// Path of the certificate.
     pub certificate_file: String,
     /// Path of the private key.

@@ -23,6 +23,8 @@ pub fn sample(number: u64) -> NodeStatus {
     let certificate = CertificateStatus {
         serial: "1".to_owned(),
         not_after: Timestamp::from_unix_ms(NOW.unix_ms() + 100 * 86_400_000),
+        #[cfg(feature = "v0_5")]
+        lifetime_seconds: None,
         certificate_file: "a.crt".to_owned(),
         key_file: "a.key".to_owned(),
         trust_bundle: None,

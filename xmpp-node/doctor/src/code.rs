@@ -52,7 +52,7 @@ codes! {
     BlockSkipped = "block_skipped", "A certificate or key file contains a PEM block that the node or other programs ignore.";
     KeyMismatch = "key_mismatch", "A private key does not match its certificate.";
     WrongName = "wrong_name", "A certificate is not valid for the name that its peers check.";
-    CertificateExpiry = "certificate_expiry", "A certificate has expired or expires within three weeks.";
+    CertificateExpiry = "certificate_expiry", "A certificate has expired, or has less than a quarter of its lifetime and less than three weeks left.";
     CertificateNotYetValid = "certificate_not_yet_valid", "A certificate is not valid yet, or the clock is wrong.";
     AcmeFails = "acme_fails", "The cluster cannot get or renew the certificate of a name by ACME.";
     AcmePortClosed = "acme_port_closed", "A node cannot open the port on which it answers ACME challenges.";

@@ -11,6 +11,7 @@ pub mod facts;
 pub mod federation;
 pub mod finding;
 pub mod fix;
+mod lifetime;
 pub mod observe;
 pub mod report;
 pub mod setup;

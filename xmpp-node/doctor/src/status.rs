@@ -25,6 +25,7 @@ use xmpp_node_api::time::Timestamp;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::lifetime::Lifetime;
 use crate::steps::{PLAN, replace_volume, rescue_pod};
 
 /// The findings of one node, the worst first.
@@ -259,8 +260,9 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         ("peer", &status.peer_certificate),
     ];
     let own = known.into_iter().filter_map(move |(which, known)| {
-        let left = known.not_after.unix_ms().saturating_sub(now.unix_ms());
-        (left < EXPIRES_SOON_MS).then(|| Finding {
+        let lifetime = Lifetime::new(known.not_after, known.lifetime_seconds, now);
+        let left = lifetime.left_ms;
+        lifetime.ends_soon().then(|| Finding {
             code: Code::CertificateExpiry.text().to_owned(),
             severity: if left == 0 {
                 Severity::Fault
@@ -269,7 +271,7 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
             },
             what: match left {
                 0 => format!("the {which} certificate has expired"),
-                left => format!("the {which} certificate expires in {} days", left / DAY_MS),
+                _ => format!("the {which} certificate expires in {}", lifetime.left()),
             },
             object: format!("file {}", known.certificate_file),
             evidence: vec![format!(
@@ -289,11 +291,6 @@ pub(crate) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
     });
     own.chain(domains::expiry(status, now))
 }
-
-pub(crate) const DAY_MS: u64 = 86_400_000;
-
-/// Warn this long before the expiry, since getting a certificate by hand may take weeks.
-pub(crate) const EXPIRES_SOON_MS: u64 = 21 * DAY_MS;
 
 #[cfg(test)]
 mod tests {

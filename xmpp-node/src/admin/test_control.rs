@@ -135,6 +135,7 @@ pub fn status() -> NodeStatus {
     let certificate = |file: &str, trust: bool| CertificateStatus {
         serial: "1f".to_owned(),
         not_after: Timestamp::from_unix_ms(1_600_000_000_000),
+        lifetime_seconds: None,
         certificate_file: format!("/etc/xmpp/{file}.cer"),
         key_file: format!("/etc/xmpp/{file}.key"),
         trust_bundle: trust.then(|| format!("/etc/xmpp/{file}.cer")),

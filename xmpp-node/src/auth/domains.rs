@@ -267,6 +267,10 @@ impl Served {
             tokens: self.tokens.as_ref().map(|it| it.origin()),
             keys_fault: self.tokens.as_ref().and_then(|it| it.fault()),
             certificate_expires: self.certificate.as_ref().map(|(_, expires)| *expires),
+            certificate_lifetime_seconds: self
+                .certificate
+                .as_ref()
+                .and_then(|(it, _)| it.lifetime_seconds()),
             lacks_certificate: self.certificate.is_none()
                 && of_node.valid_for(name).is_none()
                 && xmpp_core::modules::acme::state(router)

@@ -78,6 +78,10 @@ pub struct AcmeName {
     /// When the newest certificate expires; absent if none was issued.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Timestamp>,
+    /// The length of that certificate's whole period of validity.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lifetime_seconds: Option<u64>,
     /// When the next certificate is ordered; absent while an order is pending.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_attempt: Option<Timestamp>,

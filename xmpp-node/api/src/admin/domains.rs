@@ -170,6 +170,10 @@ pub struct DomainStatus {
     /// When the domain's certificate expires; absent if the domain uses the node's certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
+    /// The length of that certificate's whole period of validity.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_lifetime_seconds: Option<u64>,
     /// Whether the domain uses the node's certificate although that certificate is not valid for the domain.
     pub lacks_certificate: bool,
     /// The number of relays configured for the domain.

@@ -11,7 +11,7 @@ use crate::code::Code;
 use crate::facts::{Certificate, Distrust, Facts, KeyFiles, Port, Reach, Service};
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
-use crate::status::{DAY_MS, EXPIRES_SOON_MS};
+use crate::lifetime::Lifetime;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let now = clocks::now(facts);
@@ -276,11 +276,11 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             ),
         );
     }
-    let left = certificate
-        .not_after
-        .unix_ms()
-        .saturating_sub(now.unix_ms());
-    if left >= EXPIRES_SOON_MS {
+    let (begin, end) = (certificate.not_before, certificate.not_after);
+    let seconds = end.unix_ms().saturating_sub(begin.unix_ms()) / 1000;
+    let lifetime = Lifetime::new(end, Some(seconds), now);
+    let left = lifetime.left_ms;
+    if !lifetime.ends_soon() {
         return None;
     }
     let (severity, what) = match left {
@@ -288,9 +288,9 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             Severity::Fault,
             format!("{} has expired", certificate.subject),
         ),
-        left => (
+        _ => (
             Severity::Warning,
-            format!("{} expires in {} days", certificate.subject, left / DAY_MS),
+            format!("{} expires in {}", certificate.subject, lifetime.left()),
         ),
     };
     let finding = Finding::new(Code::CertificateExpiry, severity, &*place.object, what);

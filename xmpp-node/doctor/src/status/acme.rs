@@ -4,13 +4,10 @@ use xmpp_node_api::admin::AcmeName;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
-use super::DAY_MS;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
-
-/// A failing renewal is a fault once less than this is left.
-const URGENT_MS: u64 = 7 * DAY_MS;
+use crate::lifetime::Lifetime;
 
 pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     let Some(acme) = &status.acme else {
@@ -44,23 +41,23 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
 
 fn failing(name: &AcmeName, now: Timestamp) -> Option<Finding> {
     let failure = name.failure.as_ref()?;
-    let left = name
+    let lifetime = name
         .expires
-        .map(|it| it.unix_ms().saturating_sub(now.unix_ms()));
-    let what = match left {
+        .map(|it| Lifetime::new(it, name.lifetime_seconds, now));
+    let what = match lifetime {
         None => format!("{} has no public certificate yet", name.name),
-        Some(0) => format!(
+        Some(it) if it.left_ms == 0 => format!(
             "the public certificate of {} has expired and cannot be renewed",
             name.name
         ),
-        Some(left) => format!(
-            "the public certificate of {} cannot be renewed, and expires in {} days",
+        Some(it) => format!(
+            "the public certificate of {} cannot be renewed, and expires in {}",
             name.name,
-            left / DAY_MS
+            it.left()
         ),
     };
-    let severity = match left {
-        Some(..URGENT_MS) if !name.overridden => Severity::Fault,
+    let severity = match lifetime {
+        Some(it) if it.is_urgent() && !name.overridden => Severity::Fault,
         _ => Severity::Warning,
     };
     let finding = Finding::new(
@@ -91,6 +88,7 @@ mod tests {
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;
+    use crate::lifetime::DAY_MS;
 
     #[test]
     fn a_failing_name_becomes_a_fault_in_the_last_week() {

@@ -3,10 +3,10 @@
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
-use super::{DAY_MS, EXPIRES_SOON_MS};
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::lifetime::Lifetime;
 use crate::steps::{ANY_POD, command};
 
 /// A warning, since the keys that the node got earlier may still serve.
@@ -72,18 +72,16 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
 pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(move |domain| {
         let (name, end) = (&domain.name, domain.certificate_expires?);
-        let left = end.unix_ms().saturating_sub(now.unix_ms());
+        let lifetime = Lifetime::new(end, domain.certificate_lifetime_seconds, now);
+        let left = lifetime.left_ms;
         let (severity, what) = match left {
             0 => (
                 Severity::Fault,
                 format!("the certificate of {name} has expired"),
             ),
-            1..EXPIRES_SOON_MS => (
+            _ if lifetime.ends_soon() => (
                 Severity::Warning,
-                format!(
-                    "the certificate of {name} expires in {} days",
-                    left / DAY_MS
-                ),
+                format!("the certificate of {name} expires in {}", lifetime.left()),
             ),
             _ => return None,
         };
@@ -118,6 +116,7 @@ mod tests {
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;
+    use crate::lifetime::DAY_MS;
 
     #[test]
     fn a_domain_of_people_needs_a_certificate() {
@@ -157,10 +156,11 @@ mod tests {
     #[test]
     fn a_certificate_is_named_in_time_and_so_are_missing_keys() {
         let mut status = sample(2);
-        for (name, days) in [("old", 0), ("soon", 5), ("fresh", 60)] {
+        for (name, days) in [("old", 0), ("soon", 5), ("fresh", 15)] {
             status.domains.push(DomainStatus {
                 name: name.to_owned(),
                 certificate_expires: Some(Timestamp::from_unix_ms(NOW.unix_ms() + days * DAY_MS)),
+                certificate_lifetime_seconds: Some(45 * 86_400),
                 keys_fault: (name == "fresh").then(|| "HTTP 404".to_owned()),
                 ..DomainStatus::default()
             });

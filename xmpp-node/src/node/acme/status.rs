@@ -78,9 +78,10 @@ impl Node {
         let served = self.streams.domains.get(router, &name);
         let own = served.and_then(|it| Some(it.certificate.as_ref()?.1));
         let failure = current.and_then(|it| it.failure.as_ref());
+        let issued = record.and_then(|it| it.certificate.as_ref());
         AcmeName {
-            expires: record
-                .and_then(|it| Some(Timestamp::from_unix_ms(it.certificate.as_ref()?.not_after))),
+            expires: issued.map(|it| Timestamp::from_unix_ms(it.not_after)),
+            lifetime_seconds: issued.map(|it| it.not_after.saturating_sub(it.not_before) / 1000),
             next_attempt: next_attempt
                 .map(Timestamp::from_unix_ms)
                 .filter(|it| *it > now),

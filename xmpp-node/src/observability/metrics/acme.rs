@@ -42,6 +42,11 @@ impl Collector for AcmeMetrics {
             |it| Some(signed(it.expires?.unix_ms() / 1000)),
         )?;
         gauge(
+            "acme_certificate_lifetime_seconds",
+            "The length of that certificate's period of validity.",
+            |it| it.lifetime_seconds.map(signed),
+        )?;
+        gauge(
             "acme_failing",
             "1 if the last attempt to get a certificate for the name failed.",
             |it| Some(it.failure.is_some().into()),

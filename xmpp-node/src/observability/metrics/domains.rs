@@ -44,6 +44,11 @@ impl Collector for DomainMetrics {
             "domain_certificate_expiry_seconds",
             "When the domain's own certificate expires, as Unix time.",
             |it| Some(signed(it.certificate_expires?.unix_ms() / 1000)),
+        )?;
+        gauge(
+            "domain_certificate_lifetime_seconds",
+            "The length of that certificate's period of validity.",
+            |it| it.certificate_lifetime_seconds.map(signed),
         )
     }
 }

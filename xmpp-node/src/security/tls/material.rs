@@ -150,6 +150,17 @@ impl super::Shown {
         let expires = instant(parsed.validity().not_after.timestamp());
         Ok((Self::new(Arc::new(key)), expires))
     }
+
+    /// The length of the certificate's period of validity.
+    pub(crate) fn lifetime_seconds(&self) -> Option<u64> {
+        lifetime_seconds(self.key().cert.first()?)
+    }
+}
+
+fn lifetime_seconds(certificate: &CertificateDer<'_>) -> Option<u64> {
+    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
+    let validity = parsed.validity();
+    u64::try_from(validity.not_after.timestamp() - validity.not_before.timestamp()).ok()
 }
 
 fn instant(seconds: i64) -> Timestamp {
@@ -294,6 +305,7 @@ fn status(
             .map(|byte| format!("{byte:02x}"))
             .collect(),
         not_after,
+        lifetime_seconds: lifetime_seconds(certificate),
         certificate_file: certificate_file.display().to_string(),
         key_file: key_file.display().to_string(),
         trust_bundle: trust.map(|path| path.display().to_string()),
