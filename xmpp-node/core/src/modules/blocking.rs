@@ -216,7 +216,7 @@ pub(super) fn remote_spellings<'a>(
     router: &Router,
     jid: &'a str,
 ) -> Option<impl Fn(&str) -> bool + use<'a>> {
-    let user = BareJid::of(jid).filter(|_| router.level() >= Level::CONFUSABLE_NAMES)?;
+    let user = BareJid::of(jid).filter(|_| router.level() >= Level::REMOTE_SPELLINGS)?;
     other_spellings(user).filter(|_| !router.is_domain_taken(user.domain()))
 }
 

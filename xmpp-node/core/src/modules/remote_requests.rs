@@ -274,12 +274,3 @@ fn bare_of(jid: &str) -> &str {
 fn domain_of(jid: &str) -> &str {
     bare_of(jid).rsplit('@').next().unwrap_or_default()
 }
-
-impl Level {
-    /// The requests of a client to other servers wait until it has space for their answers.
-    pub const PACED_REQUESTS: Self = Self(7);
-    /// After a gap in reachability, remote rooms are pinged and presence is exchanged again.
-    pub const REMOTE_CHECKS: Self = Self(7);
-    /// Remote occupants are told that they have left when the policy excludes their server.
-    pub const EXCLUDED_OCCUPANTS: Self = Self(7);
-}

@@ -15,7 +15,7 @@ use tokio_rustls::TlsConnector;
 use xmpp_core::framer::{Framer, Limits};
 use xmpp_core::router::LinkFault;
 use xmpp_core::stream::server::outgoing::{Fault, Negotiated, OutgoingStream, Step};
-use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name};
+use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name, domain};
 use xmpp_node_api::admin::TrialStep;
 
 use super::discovery::{Candidate, literal};
@@ -225,7 +225,10 @@ async fn secure(
     if candidate.direct_tls {
         config.alpn_protocols = vec![ALPN.to_vec()];
     }
-    let (remote, roots) = (remote.to_owned(), Arc::clone(&credentials.roots));
+
+    // A retry names the server by A-labels, but certificates are trusted for the normalised domain.
+    let remote = domain(remote).unwrap_or_else(|| remote.to_owned());
+    let roots = Arc::clone(&credentials.roots);
     let handshake = async move {
         let connected = TlsConnector::from(Arc::new(config)).connect(name, socket);
         let socket = connected.await.map_err(|error| {

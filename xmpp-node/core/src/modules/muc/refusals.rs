@@ -110,7 +110,7 @@ pub(super) fn readable<'a>(
     nick: &'a str,
 ) -> Option<Cow<'a, str>> {
     let is_open = || federation::policy(router, room.domain()).is_some();
-    match router.level() >= Level::OCCUPANT_REVIEW && !nick.is_ascii() && is_open() {
+    match router.level() >= Level::OPEN_ROOM_NICKS && !nick.is_ascii() && is_open() {
         true => resourceprep(nick).filter(|it| !is_blank(router, it)),
         false => Some(Cow::Borrowed(nick)),
     }

@@ -175,10 +175,11 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let (mut check, now, mut work) = (*cx.state(THIS).checks.by_name.get(name)?, cx.now(), 0);
     let next = |cursor| cx.state(THIS).client_after(name, cursor);
     let is_deaf = matches!(check.phase, Phase::Listen { is_deaf: true, .. });
+    let may_answer = pairs::is_reachable(cx, name) || is_deaf && pairs::is_open(cx, name);
 
     match check.phase {
         // The clients have been told, and `pairs` exchanges presence when the server returns.
-        _ if !pairs::is_reachable(cx, name) && !(is_deaf && pairs::is_open(cx, name)) => {
+        _ if !may_answer => {
             (check.has_rooms, check.is_outdated) = (false, false);
             check.end(now);
         }

@@ -339,6 +339,16 @@ impl Level {
     pub const REMOTE_CONTACT_SHARES: Self = V0_5;
     /// Subscription requests from other servers expire.
     pub const REQUEST_EXPIRY: Self = V0_5;
+    /// The requests of a client to other servers wait until it has space for their answers.
+    pub const PACED_REQUESTS: Self = V0_5;
+    /// After a gap in reachability, remote rooms are pinged and presence is exchanged again.
+    pub const REMOTE_CHECKS: Self = V0_5;
+    /// Remote occupants are told that they have left when the policy excludes their server.
+    pub const EXCLUDED_OCCUPANTS: Self = V0_5;
+    /// Rooms that are open to other servers admit only nicks that RFC 6122 allows.
+    pub const OPEN_ROOM_NICKS: Self = V0_5;
+    /// A block or ban of a remote user covers the other spellings of that address.
+    pub const REMOTE_SPELLINGS: Self = V0_5;
     /// A client can probe the presence of a contact.
     pub const CLIENT_PROBES: Self = V0_5;
     /// A change of another user's roster gets `forbidden`.
