@@ -126,6 +126,7 @@ pub struct Metrics {
     sessions: SessionMetrics,
     reload_failures: Counter,
     certificate_expiry: Family<Certificate, Gauge>,
+    certificate_lifetime: Family<Certificate, Gauge>,
     /// The pages for people.
     pub(crate) web: WebMetrics,
 }
@@ -227,6 +228,7 @@ impl Metrics {
             sessions: SessionMetrics::default(),
             reload_failures: Counter::default(),
             certificate_expiry: Family::default(),
+            certificate_lifetime: Family::default(),
             web: WebMetrics::default(),
         };
         metrics.register(limits, clients);
@@ -281,6 +283,11 @@ impl Metrics {
             self.certificate_expiry
                 .get_or_create(&Certificate { certificate })
                 .set(seconds);
+            if let Some(seconds) = known.lifetime_seconds {
+                self.certificate_lifetime
+                    .get_or_create(&Certificate { certificate })
+                    .set(signed(seconds));
+            }
         }
     }
 

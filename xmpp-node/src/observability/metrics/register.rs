@@ -158,6 +158,12 @@ impl Metrics {
             seconds(),
             self.certificate_expiry.clone(),
         );
+        r.register_with_unit(
+            "certificate_lifetime",
+            "Length of the certificate's period of validity",
+            seconds(),
+            self.certificate_lifetime.clone(),
+        );
     }
 }
 
