@@ -55,10 +55,13 @@ fn pinged() -> Place {
 
 /// The room answers that ping with an error of this type and condition. Returns what Ann gets.
 fn answer(place: &mut Place, error: Option<(&str, &str)>) -> Vec<String> {
-    let rest = error.map_or("type='result'>".to_owned(), |(kind, condition)| {
-        let errors = ns::STANZA_ERRORS;
-        format!("type='error'><error type='{kind}'><{condition} xmlns='{errors}'/></error>")
-    });
+    let rest = error.map_or_else(
+        || "type='result'>".to_owned(),
+        |(kind, condition)| {
+            let errors = ns::STANZA_ERRORS;
+            format!("type='error'><error type='{kind}'><{condition} xmlns='{errors}'/></error>")
+        },
+    );
     let to = full("ann");
     let answer = format!("<iq from='{DEN}/ann' to='{to}' id='server-self-ping' {rest}</iq>");
     place.harness.receive(&[&answer]);
