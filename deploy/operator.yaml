@@ -2611,7 +2611,7 @@ spec:
                     maxItems: 32
                     type: array
                   ca:
-                    description: CAs that are trusted for remote servers, in addition
+                    description: CAs that are trusted for all remote servers, in addition
                       to the public CAs.
                     nullable: true
                     properties:
@@ -2742,6 +2742,80 @@ spec:
                       type: string
                     maxItems: 32
                     type: array
+                  trusted:
+                    description: Certificates or CAs that are each trusted only for
+                      one remote domain. At most 64. Requires cluster level 7.
+                    items:
+                      description: What is trusted for one remote domain, in addition
+                        to the CAs for all domains.
+                      properties:
+                        ca:
+                          description: The certificate of its CA, or the server's
+                            own certificate, which may be self-signed.
+                          properties:
+                            configMapRef:
+                              description: The ConfigMap that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
+                                    `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretRef:
+                              description: The Secret that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
+                                    `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                          type: object
+                          x-kubernetes-validations:
+                          - message: a CA must have exactly one of secretRef and configMapRef
+                            rule: has(self.secretRef) != has(self.configMapRef)
+                        domain:
+                          description: The remote domain, with its subdomains.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
+                          type: string
+                      required:
+                      - ca
+                      - domain
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - domain
+                    x-kubernetes-list-type: map
                 type: object
                 x-kubernetes-validations:
                 - message: 'allow needs a mode: set mode to List to federate only
