@@ -83,13 +83,21 @@ fn entry(text: &str) -> Result<String, String> {
 }
 
 fn is_comment(line: &str) -> bool {
-    ["#", "//", "--", ";", "%"]
-        .iter()
-        .any(|it| line.starts_with(it))
+    // Prosody's firewall begins its definitions, such as `%ZONE`, with the sign of Erlang's comments.
+    let is_definition = ["%ZONE", "%LIST"].iter().any(|it| line.starts_with(it));
+    let marks = ["#", "//", "--", ";", "%"];
+    !is_definition && marks.iter().any(|it| line.starts_with(it))
 }
 
 /// Removes Lua's `--[[ ... ]]`, and keeps the numbers of the lines.
 fn without_block_comments(text: &str) -> Result<String, String> {
+    if let Some(index) = text.lines().position(|it| it.contains("--[=")) {
+        return Err(format!(
+            "line {} must open its comment with --[[",
+            index + 1
+        ));
+    }
+
     let (mut kept, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once("--[[") {
         kept += before;

@@ -51,17 +51,18 @@ impl Header {
         let (cells, _) = record(line, delimiter);
         // Mastodon begins each name with `#`.
         let is_marked = cells.len() > 1 && cells.iter().all(|it| it.starts_with('#'));
-        if (is_comment(line.trim()) && !is_marked && !has_empty_start(line, delimiter))
-            || cells.iter().any(|it| entry(it).is_ok())
-        {
-            return None;
-        }
+        let is_remark = is_comment(line.trim()) && !is_marked && !has_empty_start(line, delimiter);
 
         let name = |cell: &String| {
             let name = cell.trim_start_matches('#').split('#').next();
             unquoted(name.unwrap_or_default()).to_lowercase()
         };
         let names: Vec<String> = cells.iter().map(name).collect();
+        let begins_table = matches!(&names[..], [first, second, ..] if first == "domain" && entry(second).is_err());
+        if !begins_table && (is_remark || cells.iter().any(|it| entry(it).is_ok())) {
+            return None;
+        }
+
         let column = |known: &[&str]| {
             let mut known = known.iter();
             known.find_map(|known| names.iter().position(|it| it == known))
@@ -117,14 +118,16 @@ fn row(line: &str, domains: &mut Vec<String>) -> Result<Option<String>, String> 
         }
         _ => cells.map(str::to_owned).collect(),
     };
-    let cells = cells
-        .iter()
-        .map(|it| unquoted(it))
-        .filter(|it| !it.is_empty());
-    let (further, remarks): (Vec<&str>, Vec<&str>) =
-        cells.partition(|it| words(it).all(is_like_domain));
-    let begins_with_domain = |it: &&str| words(it).next().is_some_and(is_like_domain);
-    if (!further.is_empty() && !remarks.is_empty()) || remarks.iter().any(begins_with_domain) {
+    let cells = cells.iter().map(|it| unquoted(it));
+    let cells: Vec<&str> = cells.filter(|it| !it.is_empty()).collect();
+
+    // The second cell tells a row of a table from a list of domains.
+    let second = cells.first().copied().unwrap_or_default();
+    let (further, remarks) = match words(second).next().is_some_and(is_like_domain) {
+        true => (cells, Vec::new()),
+        false => (Vec::new(), cells),
+    };
+    if !further.iter().flat_map(|it| words(it)).all(is_like_domain) {
         return Err(AMBIGUOUS.to_owned());
     }
     if let Some(severity) = remarks.iter().find(|it| is_harmless(it)) {
@@ -135,16 +138,20 @@ fn row(line: &str, domains: &mut Vec<String>) -> Result<Option<String>, String> 
         found.push(entry(word)?);
     }
     domains.append(&mut found);
-    let mentioned = remarks
-        .into_iter()
-        .flat_map(words)
-        .find(|it| is_like_domain(it));
+
+    let is_like_entry = |it: &&str| it.contains('@') || it.contains("://") || is_address(it);
+    let mut in_remarks = remarks.into_iter().flat_map(words);
+    let mentioned = in_remarks.find(|it| is_like_domain(it));
+    let mentioned = mentioned.or_else(|| Some(second).filter(is_like_entry));
     Ok(mentioned.map(|it| format!("{it} is part of a remark")))
 }
 
 /// The names after an address in a hosts file.
 fn hosts(names: &str, domains: &mut Vec<String>) -> Result<Option<String>, String> {
-    let is_builtin = |name: &&str| BUILTIN_HOSTS.contains(name) || name.starts_with("ip6-");
+    let is_builtin = |name: &&str| {
+        BUILTIN_HOSTS.contains(name) || (name.starts_with("ip6-") && !name.contains('.'))
+    };
+    let names = names.split(" ; ").next().unwrap_or_default();
     let names = words(names).filter(|it| !is_builtin(it));
     let (dotted, local): (Vec<&str>, Vec<&str>) = names.partition(|it| it.contains('.'));
 

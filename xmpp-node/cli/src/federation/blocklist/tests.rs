@@ -20,7 +20,12 @@ fn lists_are_read_as_people_keep_them() {
         "a.test b.test // from a mail",
         "* a.test\n* b.test",
         "; domain\na.test ; reported twice\nb.test, since 01.02.2024, 192.0.2.1, ann@c.test, e.g.",
-        "a.test,\"spam, mostly\"\nb.test\thttps://c.test/",
+        "a.test,\"spam, mostly\"\nb.test\tspam\thttps://c.test/",
+        "#domain,source\na.test,c.test\nb.test,d.test",
+        "# Domain,reported by\na.test,c.test\nb.test,d.test",
+        "domain,reason,reported.by\na.test,spam,c.test\nb.test,,",
+        "0.0.0.0 a.test ; spam from c.test\n0.0.0.0 b.test",
+        "s2s_access:\n  deny: [{server: a.test}, {server: b.test}]\n  allow: all",
         "domain,severity\na.test,suspend\n\"b.test\",silence",
         "#domain,#severity\na.test;x\nb.test",
         "Domain\na.test, b.test",
@@ -59,6 +64,7 @@ fn an_entry_that_blocks_nothing_is_reported() {
             "is marked noop",
         ),
         ("a.test,suspend\nb.test,noop", "is marked noop"),
+        ("\na.test,suspend,false,b.test,false", "is part of a remark"),
         (
             "\na.test, \"like b.test, c.test, and others\"",
             "is part of a remark",
@@ -79,6 +85,20 @@ fn an_entry_that_blocks_nothing_is_reported() {
 }
 
 #[test]
+fn an_address_in_the_place_of_a_further_domain_is_reported() {
+    for address in ["ann@b.test", "https://b.test/", "192.0.2.1"] {
+        let (domains, skipped) = read(&format!("a.test, {address}"));
+        assert_eq!(domains, ["a.test"]);
+        assert_eq!(skipped, [format!("line 1: {address} is part of a remark")]);
+    }
+}
+
+#[test]
+fn only_host_names_without_a_dot_are_built_in() {
+    assert_eq!(read("::1 ip6-loopback ip6-a.test").0, ["ip6-a.test"]);
+}
+
+#[test]
 fn what_is_not_understood_is_reported_by_its_line() {
     let rows = [
         "ann@a.test",
@@ -93,6 +113,8 @@ fn what_is_not_understood_is_reported_by_its_line() {
         ", a.test",
         "||a.test^",
         "--[[ a.test",
+        "--[==[",
+        "%ZONE spam: b.test, c.test",
     ];
     let rows = rows.map(|line| format!("a.test\n\n{line}"));
     let others = [

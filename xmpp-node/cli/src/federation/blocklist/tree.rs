@@ -51,6 +51,9 @@ fn document(value: &Value, domains: &mut Vec<String>) -> Result<(), Fault> {
         }
         access_rule(rule, &mut denied, domains)?;
     }
+    if !value["s2s_access"].is_string() {
+        access_rule(&value["s2s_access"], &mut denied, domains)?;
+    }
 
     let acls = pairs(&value["acl"]);
     if let Some(name) = denied
