@@ -10,6 +10,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import ClassVar
 
+from authority import Authority
 from foreign import need
 from hosts import Host
 from internet import Internet
@@ -216,6 +217,15 @@ class ThrottlingProsody(Prosody):
     """Reads 30 KiB/s from each other server, like Debian's configuration."""
 
     more_modules = '"limits"'
+
+
+class PrivateProsody(Prosody):
+    """Has its certificate from `authority`, which no host trusts."""
+
+    def configure(self) -> Iterable[object]:
+        self.authority = Authority(self.directory, "private-ca")
+        self.pairs[self.domain] = self.internet.certificate(self.domain, self.rooms, self.push, authority=self.authority)
+        return super().configure()
 
 
 class Ejabberd(Peer):

@@ -8,7 +8,7 @@ import pytest
 from federated import MUC, RELEASES, World, befriend, enter, new_room, world_of
 from person import PATIENCE, Person
 from raw_client.protocol import shown
-from sites import S2S
+from sites import S2S, PrivateProsody
 from waiting import wait_until
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
@@ -111,3 +111,16 @@ async def test_joins_that_wait_for_the_answers_to_earlier_ones_all_succeed(world
     for room in rooms:
         await ann.presence_of(f"{room}/ann")
     await bob.read("behind its join")
+
+
+async def test_a_user_is_told_when_the_certificate_of_a_room_is_no_longer_trusted(world: World) -> None:
+    (twin,) = await world.sites("twin")
+    partner = await asyncio.to_thread(lambda: PrivateProsody(world.internet, "private.test", root=world.root).ready())
+    trust = ("federation", "set", "--trust", f"{partner.domain}={partner.authority.certificate}")
+    await asyncio.to_thread(twin.text, *trust)
+    ann, bob = await Person.new(twin), await Person.new(partner)
+    room = await new_room(bob)
+    assert (await enter(ann, room, "ann")).get("type") is None
+
+    await asyncio.to_thread(twin.text, "federation", "set", "--no-trust", partner.domain)
+    await is_removed(ann, f"{room}/ann")

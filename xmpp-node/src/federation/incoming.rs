@@ -202,6 +202,8 @@ impl Stream {
                 }
                 _ = policy.changed() => {
                     if let Some(error) = self.peer.recheck(self.machine.pairs()).await {
+                        // The server loses what it sends until the change is reverted.
+                        self.report_loss();
                         self.input(Input::Abort(Some(error)));
                     }
                 }
