@@ -86,7 +86,9 @@ impl Router {
     /// The budget of each module that stores something of variable size, by its name.
     #[must_use]
     pub fn budgets(&self) -> Vec<(&'static str, Budget)> {
-        each_module!(M => M::HAS_BUDGET.then(|| (M::NAME, self.budget_of::<M>())))
+        // Members of 0.4.0 accept the names of their budgets at every level, and no others.
+        let level = self.level.max(Level::FEDERATION);
+        each_module!(M => (M::HAS_BUDGET && M::SINCE <= level).then(|| (M::NAME, self.budget_of::<M>())))
             .into_iter()
             .flatten()
             .collect()
