@@ -53,7 +53,7 @@ class Person(Stream):
     @classmethod
     async def _authenticated(cls, site: Site, bare: str, at: Host | None) -> "Person":
         name, _, domain = bare.partition("@")
-        context = trusting(site.internet.ca)
+        context = trusting(site.ca)
         if domain != site.domain:
             # Tests give further domains bad certificates.
             context.check_hostname, context.verify_mode = False, 0

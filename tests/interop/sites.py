@@ -39,6 +39,7 @@ class Site:
 
     def __init__(self, internet: Internet, domain: str, hosts: list[Host]) -> None:
         self.internet, self.domain, self.rooms, self.hosts = internet, domain, f"conference.{domain}", hosts
+        self.ca = internet.ca
         Site.existing.append(self)
         internet.stack.callback(Site.existing.remove, self)
 
@@ -220,11 +221,12 @@ class ThrottlingProsody(Prosody):
 
 
 class PrivateProsody(Prosody):
-    """Has its certificate from `authority`, which no host trusts."""
+    """Has its certificate from `ca`, which no host trusts."""
 
     def configure(self) -> Iterable[object]:
-        self.authority = Authority(self.directory, "private-ca")
-        self.pairs[self.domain] = self.internet.certificate(self.domain, self.rooms, self.push, authority=self.authority)
+        authority = Authority(self.directory, "private-ca")
+        self.ca = authority.certificate
+        self.pairs[self.domain] = self.internet.certificate(self.domain, self.rooms, self.push, authority=authority)
         return super().configure()
 
 

@@ -45,7 +45,7 @@ async def test_a_user_is_told_when_the_server_of_a_room_has_crashed(world: World
     await asyncio.to_thread(bob.site.ready)
 
     await is_removed(ann, f"{room}/ann")
-    assert (await enter(ann, room, "ann")).get("type") is None
+    assert (answer := await enter(ann, room, "ann")).get("type") is None, shown(answer)
 
 
 @pytest.mark.slow
@@ -116,7 +116,7 @@ async def test_joins_that_wait_for_the_answers_to_earlier_ones_all_succeed(world
 async def test_a_user_is_told_when_the_certificate_of_a_room_is_no_longer_trusted(world: World) -> None:
     (twin,) = await world.sites("twin")
     partner = await asyncio.to_thread(lambda: PrivateProsody(world.internet, "private.test", root=world.root).ready())
-    trust = ("federation", "set", "--trust", f"{partner.domain}={partner.authority.certificate}")
+    trust = ("federation", "set", "--trust", f"{partner.domain}={partner.ca}")
     await asyncio.to_thread(twin.text, *trust)
     ann, bob = await Person.new(twin), await Person.new(partner)
     room = await new_room(bob)

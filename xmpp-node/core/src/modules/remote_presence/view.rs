@@ -148,8 +148,9 @@ pub(super) fn see_received(
         Some("unavailable") => {
             for (jid, entry) in of_bare(cx, session, bare) {
                 let is_gone = match entry {
-                    Entry::Contact | Entry::Probed => jid == full || from.is_bare(),
-                    Entry::Joined | Entry::Pinged => jid == full,
+                    Entry::Contact => jid == full || from.is_bare(),
+                    // A probe is answered from the bare JID, which many clients ignore. The sweep names the full one.
+                    Entry::Probed | Entry::Joined | Entry::Pinged => jid == full,
                     Entry::Domain | Entry::Left | Entry::Rejoining => false,
                 };
                 if is_gone {
@@ -222,9 +223,14 @@ pub(super) fn show(cx: &mut Effects<'_>, session: SessionId, remote: &str) -> us
     all.len() + exchange_presence(cx, (session, &client), remote)
 }
 
-/// Tells a room that a client has left which already knows that. A sleeping phone is woken, so that it can join again.
+/// Tells a room that a client has left which already knows that.
 fn leave(cx: &mut Effects<'_>, (session, client): (SessionId, &Jid), nick: &str) {
     presence::send_to(cx, nick, &presence_of("unavailable", client.as_str(), nick));
+    forget_room(cx, session, nick);
+}
+
+/// A sleeping phone is woken, so that it can join again.
+fn forget_room(cx: &mut Effects<'_>, session: SessionId, nick: &str) {
     presence::forget_directed(cx, session, bare_of(nick));
     if cx.level() >= Level::REMOTE_CHECKS && cx.is_asleep(session) {
         push::wake(cx, session);

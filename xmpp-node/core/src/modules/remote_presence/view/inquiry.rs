@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Entry, bare_of, domain_of, exchange_presence, hide_contact, key_of, leave, of_bare, put,
-    removal, starting_with,
+    Entry, bare_of, domain_of, exchange_presence, forget_room, hide_contact, key_of, leave,
+    of_bare, put, removal, starting_with,
 };
 use crate::jid::Jid;
 use crate::module::Outcome;
@@ -85,7 +85,11 @@ pub(in crate::modules::remote_presence) fn see_self_ping(
         Some(nick) if is_not_joined(stanza) => {
             put(cx, session, key_of(&nick), None);
             cx.send(session, removal(&nick, &client, LOST));
-            leave(cx, (session, &client), &nick);
+            // A room that has ended would answer with an error, which the client would take for that of its next join.
+            match has_ended(stanza) {
+                true => forget_room(cx, session, &nick),
+                false => leave(cx, (session, &client), &nick),
+            }
         }
         Some(nick) => put(cx, session, key_of(&nick), Some(Entry::Joined)),
         None => {}
@@ -108,6 +112,14 @@ fn is_not_joined(answer: &RoutedStanza) -> bool {
                         | "remote-server-timeout"
                 )
             })
+    })
+}
+
+fn has_ended(answer: &RoutedStanza) -> bool {
+    let error = answer.children().find(|it| it.name == "error");
+    error.is_some_and(|error| {
+        let mut conditions = error.children();
+        conditions.any(|it| matches!(it.name, "item-not-found" | "gone"))
     })
 }
 

@@ -261,6 +261,22 @@ fn presence_is_exchanged_after_a_gap_and_a_contact_that_does_not_answer_becomes_
 }
 
 #[test]
+fn a_contact_whose_bare_jid_answers_a_probe_becomes_unavailable_by_its_full_jid() {
+    let mut place = with_contact();
+    let down = Command::NodeDown { node: 1, run: 1 };
+    place.harness.propose(2, &down);
+    place.harness.wait(1);
+    let answer = "type='result' id='reachable'>";
+    receive(&mut place, "iq", REMOTE, DOMAIN, answer);
+    place.harness.wait(1);
+
+    receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
+    seen(&mut place);
+    place.harness.wait(30);
+    assert_eq!(seen(&mut place), [gone(FAR_PHONE)]);
+}
+
+#[test]
 fn the_presence_that_a_login_asks_for_leaves_space_for_the_messages_of_that_server() {
     let mut place = federated_with(Limits {
         queue_stanzas: 40,

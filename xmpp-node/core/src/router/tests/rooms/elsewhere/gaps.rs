@@ -119,6 +119,14 @@ fn the_failure_of_a_node_without_the_stream_and_an_expected_stream_are_no_signs(
 }
 
 #[test]
+fn a_room_that_has_ended_is_not_told_that_the_client_has_left() {
+    let mut place = pinged();
+    let error = Some(("cancel", "item-not-found"));
+    assert_eq!(answer(&mut place, error), [LOST]);
+    assert_eq!(asked(&mut place, 0), NOTHING);
+}
+
+#[test]
 fn xep_0410_3_2_only_a_definite_error_removes_the_client() {
     for (error, is_removed) in [
         (None, false),
