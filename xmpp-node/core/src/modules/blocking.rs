@@ -220,6 +220,23 @@ pub(super) fn remote_spellings<'a>(
     other_spellings(user).filter(|_| !router.is_domain_taken(user.domain()))
 }
 
+/// Returns a test for the JIDs that a list covers, also by another spelling.
+pub(super) fn coverage<'a>(
+    router: &Router,
+    list: &'a Blocklist,
+) -> impl Fn(&str) -> bool + use<'a> {
+    let users = list.entries().filter(|it| !it.contains('/'));
+    let spellings: Vec<_> = users
+        .filter_map(|it| remote_spellings(router, it))
+        .collect();
+    let level = router.level();
+
+    move |jid| {
+        let bare = jid.split('/').next().unwrap_or_default();
+        list.matches(jid, level) || spellings.iter().any(|it| it(bare))
+    }
+}
+
 /// The JID by which lists may still know a user who was just renamed.
 fn old_jid(router: &Router, jid: &str) -> Option<String> {
     let user = BareJid::of(jid)?;

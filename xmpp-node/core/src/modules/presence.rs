@@ -100,12 +100,17 @@ impl Module for Presence {
         {
             end(cx, (session, &client), farewell);
         } else if let Event::AccessChanged(user, access) = event {
-            let level = cx.level();
             match access {
                 Access::Granted(contact) => show(cx, user, contact),
                 Access::Revoked(contact) => hide(cx, user, contact),
-                Access::Blocking(list) => hide_from(cx, user, |jid| list.matches(jid, level)),
-                Access::Unblocked(list) => exchange_with(cx, user, |jid| list.matches(jid, level)),
+                Access::Blocking(list) => {
+                    let covers = blocking::coverage(cx, list);
+                    hide_from(cx, user, covers);
+                }
+                Access::Unblocked(list) => {
+                    let covers = blocking::coverage(cx, list);
+                    exchange_with(cx, user, covers);
+                }
             }
             cx.emit(Event::AccessAnnounced(user, access));
         }

@@ -278,3 +278,17 @@ fn a_block_covers_the_other_spellings_of_a_remote_user_from_level_7() {
         assert_eq!(answers(&mut place, "message", &from, ANN, BODY), answer);
     }
 }
+
+#[test]
+fn a_block_of_another_spelling_withdraws_the_presence() {
+    let mut place = federated();
+    place.say("ann", "presence", &format!("to='weiss@{REMOTE}/r'>"));
+    routed(&mut place);
+
+    block(&mut place, "block", &format!("weiß@{REMOTE}"));
+    let sent = routed(&mut place);
+    assert!(
+        matches!(&sent[..], [it] if it.contains("unavailable")),
+        "{sent:?}"
+    );
+}
