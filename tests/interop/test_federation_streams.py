@@ -53,6 +53,8 @@ class Site:
         context = trusting(self.node.ca)
         context.set_alpn_protocols(["xmpp-server"])
         if pair:
+            # OpenSSL would refuse to show a certificate with SHA-1.
+            context.set_ciphers("DEFAULT:@SECLEVEL=0")
             context.load_cert_chain(*pair)
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port + direct)
         if not direct:
