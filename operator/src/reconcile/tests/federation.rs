@@ -119,7 +119,7 @@ async fn trust_for_a_domain_waits_for_its_level_and_ends_only_with_its_entry() {
     assert_eq!(world.condition("FederationReady").1, "ConfigMapMissing");
     assert_eq!(trusted(&member), 1);
 
-    edit(&mut world, json!({ "trusted": null })).await;
+    edit(&mut world, json!({ "trusted": [] })).await;
     assert_eq!(trusted(&member), 0);
 }
 
