@@ -15,7 +15,7 @@ pub const MOST_STANZA_BYTES: usize = 1 << 20;
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
     /// Maximum size of a stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1 048 576. A larger one
-    /// closes the stream with `policy-violation`.
+    /// closes the stream with `policy-violation`. Other servers may send 512 KiB, unless you lower this value.
     pub max_stanza_bytes: usize,
     /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
