@@ -60,7 +60,10 @@ fn level_7_moves_six_sections_into_their_owners_and_loses_nothing() {
     let read = restored(&snapshot(&raised)).expect("readable");
     assert!(read == raised, "it is read otherwise");
     assert_eq!(read.digest(), raised.digest());
-    assert_eq!(read.budgets(), before.budgets());
+    let budgets = read.budgets().into_iter();
+    let (new, kept): (Vec<_>, Vec<_>) = budgets.partition(|it| it.0 == "remote_requests");
+    assert_eq!(kept, before.budgets());
+    assert!(matches!(new[..], [(_, budget)] if budget.used == 0));
     assert!(read.modules == before.modules, "the state has changed");
 }
 

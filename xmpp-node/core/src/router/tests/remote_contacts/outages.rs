@@ -265,10 +265,12 @@ fn a_contact_whose_bare_jid_answers_a_probe_becomes_unavailable_by_its_full_jid(
     let mut place = with_contact();
     let down = Command::NodeDown { node: 1, run: 1 };
     place.harness.propose(2, &down);
+    assert_eq!(sent(&mut place), ping());
     place.harness.wait(1);
     let answer = "type='result' id='reachable'>";
     receive(&mut place, "iq", REMOTE, DOMAIN, answer);
     place.harness.wait(1);
+    assert_eq!(sent(&mut place), exchange());
 
     receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
     seen(&mut place);
