@@ -313,7 +313,9 @@ impl Faults {
         world.network.heal();
         for host in 0..world.hosts.len() {
             world.hosts[host].frozen = None;
-            world.hosts[host].disk_stalls = 0;
+            // A sync that has begun takes as long as the stall was meant to last.
+            let stall = std::mem::take(&mut world.hosts[host].disk_stalls);
+            world.hosts[host].excused = world.hosts[host].excused.max(stall);
             if !world.hosts[host].stays_up() {
                 world.hosts[host].kill();
                 world.start(host);
