@@ -456,7 +456,7 @@ def file_faults(root, directory):
     return good, {
         "another key": ("key_mismatch", 1, "openssl req -new -key", (good[0], other[1])),
         "another name": ("wrong_name", 0, f"DNS:{domain}", root.issue(directory, "named", "elsewhere.test")),
-        "soon over": ("certificate_expiry", 0, "renewed", root.issue(directory, "soon", domain, ends=5)),
+        "soon over": ("certificate_expiry", 0, "renewed", root.issue(directory, "soon", domain, begins=-85, ends=5)),
         "over": ("certificate_expiry", 0, "renewed", root.issue(directory, "over", domain, begins=-9, ends=-1)),
         "not yet valid": ("certificate_not_yet_valid", 0, "timedatectl", late),
         "incomplete": ("chain_incomplete", 0, "CN=middle", middle.issue(directory, "torn", domain)),
@@ -530,7 +530,7 @@ async def test_what_is_shown_on_the_wire_is_judged_too_and_mended_by_reload(harn
     root = Issuer("root")
     middle = Issuer("middle", root)
     (tmp_path / "root.crt").write_bytes(pem(root.certificate))
-    torn = middle.issue(tmp_path, "torn", "example.test", ends=9)
+    torn = middle.issue(tmp_path, "torn", "example.test", begins=-81, ends=9)
     async with harness.node(pair=torn) as node:
         zone = records(node.domain, [("xmpp1", "127.0.0.1", *range(free_ports, free_ports + 3))])
         async with serving(node.domain, zone) as dns:

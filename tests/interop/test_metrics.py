@@ -22,6 +22,8 @@ OF_FAULTS = {"xmpp_disk_hangs", "xmpp_disk_pending_seconds", "xmpp_state_differs
 #: What needs a resource that has grown for days, or is nearly full. `test_capacity.py` tests the pressure.
 OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
+#: Only streams between servers move these, which `test_federation_streams.py` has.
+OF_FEDERATION = {"xmpp_remote_dropped"}
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")
 CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
 #: A node takes a snapshot after so many bytes of log (`limits.snapshot_log_bytes`).
@@ -162,4 +164,4 @@ async def test_every_metric_moves(cluster):
         seen.look()
         await asyncio.sleep(0.2)
     seen.look()
-    assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY == ALWAYS_ZERO
+    assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY - OF_FEDERATION == ALWAYS_ZERO
