@@ -530,7 +530,7 @@ async def test_what_is_shown_on_the_wire_is_judged_too_and_mended_by_reload(harn
     root = Issuer("root")
     middle = Issuer("middle", root)
     (tmp_path / "root.crt").write_bytes(pem(root.certificate))
-    torn = middle.issue(tmp_path, "torn", "example.test", begins=-81, ends=9)
+    torn = middle.issue(tmp_path, "torn", "example.test", ends=0.25)
     async with harness.node(pair=torn) as node:
         zone = records(node.domain, [("xmpp1", "127.0.0.1", *range(free_ports, free_ports + 3))])
         async with serving(node.domain, zone) as dns:

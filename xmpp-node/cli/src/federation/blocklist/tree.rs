@@ -102,7 +102,10 @@ fn access_rule<'a>(
     domains: &mut Vec<String>,
 ) -> Result<(), Fault> {
     for (verdict, whom) in pairs(rule) {
-        let items = whom.as_array().map_or(std::slice::from_ref(whom), |it| it);
+        let items = match whom {
+            Value::Array(items) => items.as_slice(),
+            single => std::slice::from_ref(single),
+        };
         for item in items {
             match (verdict, item.get("acl").unwrap_or(item)) {
                 ("allow", it) if it.is_null() || it == "all" => {}

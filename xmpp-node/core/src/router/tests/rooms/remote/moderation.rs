@@ -171,7 +171,7 @@ fn an_open_room_has_only_nicks_that_other_servers_read_unchanged() {
         place.presence("bob", &format!("{ROOM}/{wanted}"), X);
         let answer = place.texts("bob");
         let Ok(given) = given else {
-            assert!(answer.contains(given.unwrap_err()), "{answer}");
+            assert!(given.is_err_and(|it| answer.contains(it)), "{answer}");
             assert_eq!(place.nicks(), ["ann"]);
             continue;
         };
