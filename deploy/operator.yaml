@@ -1367,7 +1367,7 @@ spec:
                       Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
                       Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
                       `limits.detachTimeoutSeconds`, the timeout is 600 seconds for chat clients, and after a member failure.
-                      In Jitsi's domains it is then 60 seconds, also after a member failure.
+                      In Jitsi's domains it is then 60 seconds, or 15 if jicofo or a videobridge disconnects from a healthy member.
                     format: int64
                     maximum: 86400
                     minimum: 5

@@ -41,7 +41,7 @@ class Person(Stream):
 
     @classmethod
     async def log_in(cls, site: Site, bare: str, resource: str = "a", at: Host | None = None, presence: str = "") -> "Person":
-        self = await cls._authenticated(site, bare, at)
+        self = await cls.authenticated(site, bare, at)
         await self.bind(resource)
         self.previd = await self.enable()
         await self.get("<query xmlns='jabber:iq:roster'/>")
@@ -51,7 +51,7 @@ class Person(Stream):
         return self
 
     @classmethod
-    async def _authenticated(cls, site: Site, bare: str, at: Host | None) -> "Person":
+    async def authenticated(cls, site: Site, bare: str, at: Host | None) -> "Person":
         name, _, domain = bare.partition("@")
         context = trusting(site.ca)
         if domain != site.domain:
@@ -65,7 +65,7 @@ class Person(Stream):
 
     async def resumed(self) -> "Person":
         """The same session on a new stream."""
-        new = await self._authenticated(self.site, self.bare, None)
+        new = await self.authenticated(self.site, self.bare, None)
         new.jid, new.previd = self.jid, self.previd
         assert (answer := await new.resume(self.previd, self.handled)).tag == f"{{{SM}}}resumed", shown(answer)
         return new

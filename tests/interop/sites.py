@@ -95,7 +95,7 @@ class Ours(Site):
         self.text("user", "add", f"{name}@{domain}", given=PASSWORD)
 
     def logs(self) -> list[Path]:
-        return [host.directory / "log/xmpp-node.log" for host in self.hosts]
+        return [host.directory / name for host in self.hosts for name in ("log/xmpp-node.log", "keepalived.log")]
 
     @staticmethod
     def pid(host: Host) -> int:
@@ -104,6 +104,12 @@ class Ours(Site):
     def kill(self, host: Host) -> None:
         os.kill(self.pid(host), signal.SIGKILL)
         self.down.add(host)
+
+    def restart(self, host: Host) -> None:
+        """A planned stop, as for an upgrade."""
+        self.text("disable", on=host)
+        self.text("enable", on=host)
+        wait_until(lambda: self.text("status", on=host), f"{host.name} is ready")
 
     def whole(self) -> None:
         """Starts the nodes that are down, and waits until all are ready."""

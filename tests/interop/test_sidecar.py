@@ -181,3 +181,17 @@ async def test_what_is_asked_while_biboumi_is_away_is_answered_by_its_next_proce
     with running(["biboumi", tmp_path / "biboumi.cfg"], tmp_path / "biboumi-2.log"):
         assert (await question)["type"] == "result"
     await asker.end()
+
+
+def test_the_sidecar_answers_a_malformed_header_with_a_header_and_the_error(cluster, tmp_path):
+    bridge, port, log = cluster.bridge(), free_port(), tmp_path / "sidecar.log"
+    (secret := tmp_path / "secret").write_text(bridge.secret)
+    command = [cluster.binaries / "callbridge", "--name", bridge.name, "--domain", cluster.domain, "--secret-file", secret]
+    command += ["--ca", cluster.ca, "--dns", cluster.dns, "--sidecar", f"127.0.0.1:{port}"]
+
+    with running(command, log):
+        asyncio.run(eventually(lambda: "waiting for the component" in log.read_text(), "the sidecar listens"))
+        with socket.create_connection(("127.0.0.1", port), CEILING) as component:
+            component.sendall(b"<handshake/>")
+            before, found, _ = component.makefile("rb").read().partition(b"<stream:error>")
+    assert found and b"<stream:stream " in before

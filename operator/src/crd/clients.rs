@@ -27,7 +27,7 @@ pub struct ClientsSpec {
     /// Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
     /// Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
     /// `limits.detachTimeoutSeconds`, the timeout is 600 seconds for chat clients, and after a member failure.
-    /// In Jitsi's domains it is then 60 seconds, also after a member failure.
+    /// In Jitsi's domains it is then 60 seconds, or 15 if jicofo or a videobridge disconnects from a healthy member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,

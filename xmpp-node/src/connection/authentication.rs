@@ -33,7 +33,7 @@ use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::{Connection, Machine};
+use super::{Connection, Machine, phones};
 use crate::auth::jwt::TokenError;
 use credentials::Attempt;
 pub(super) use devices::Recording;
@@ -232,7 +232,10 @@ impl Connection {
             false => Attempt::Failed,
         };
         match credentials::count_attempt(&self.context, self.source, user, mechanism, attempt) {
-            Ok(()) if succeeded => self.has_authenticated(),
+            Ok(()) if succeeded => {
+                self.has_authenticated();
+                self.limit_management(user);
+            }
             Ok(()) => {}
             Err(wait) => self.too_early(wait),
         }
@@ -245,6 +248,13 @@ impl Connection {
                 tracing::info!(user, from = %self.source, "refused a disabled user")
             }
             Err(wait) => self.too_early(wait),
+        }
+    }
+
+    fn limit_management(&mut self, user: &str) {
+        let address = crate::auth::domains::address(user, &self.context.server.domain);
+        if phones::cannot_use_resumption(&self.context.applied.router(), &address) {
+            self.machine.withhold_management();
         }
     }
 

@@ -166,6 +166,7 @@ impl StreamContext {
         match kind {
             ClientKind::Chat => self.chat_detach_times,
             ClientKind::Jitsi => self.detach_times.for_jitsi(),
+            ClientKind::JitsiProgram => self.detach_times.for_jitsi_programs(),
             ClientKind::Other => self.detach_times,
         }
     }

@@ -41,6 +41,13 @@ impl Machine {
         }
     }
 
+    /// Keeps a client from enabling XEP-0198.
+    pub(super) fn withhold_management(&mut self) {
+        if let Self::Client(stream) = self {
+            stream.withhold_management();
+        }
+    }
+
     /// Whether stream headers were exchanged, so that the stream can be closed with an error.
     pub(super) fn has_header(&self) -> bool {
         match self {

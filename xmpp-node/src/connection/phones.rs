@@ -28,6 +28,8 @@ pub(crate) fn timing(clients: &Clients, timing: &Timing) -> ClientTiming {
 pub(super) enum ClientKind {
     Chat,
     Jitsi,
+    /// jicofo and the videobridges.
+    JitsiProgram,
     Other,
 }
 
@@ -36,12 +38,30 @@ impl ClientKind {
         let user = name.entity().and_then(|it| router.user(it.as_str()));
         if user.is_some_and(|it| !it.is_temporary()) && is_chat_domain(router, name.domain()) {
             Self::Chat
+        } else if jitsi::site(router).is_some_and(|it| resumes(it, name.bare_str())) {
+            Self::JitsiProgram
         } else if is_jitsi_domain(router, name.domain()) {
             Self::Jitsi
         } else {
             Self::Other
         }
     }
+}
+
+/// Whether this is the bare JID of jibri or jigasi, whose sessions must end with their connections.
+///
+/// jibri stops its recording when its connection closes, and jicofo starts another jibri only if the first one leaves. jigasi never
+/// asks for XEP-0198. The recorder and the transcriber, at the hidden domain, are participants.
+pub(super) fn cannot_use_resumption(router: &Router, address: &str) -> bool {
+    jitsi::site(router).is_some_and(|site| {
+        site.accounts.iter().any(|it| it == address)
+            && !resumes(site, address)
+            && address.rsplit('@').next() != Some(&site.hidden)
+    })
+}
+
+fn resumes(site: &jitsi::Site, address: &str) -> bool {
+    site.focus == address || site.videobridge == address
 }
 
 /// Reports, once per process, that this node's configuration has kept a phone from sleeping.

@@ -9,7 +9,7 @@
 //! every leader, also one of an older release, and whichever command reports the failure.
 //!
 //! Chat clients have the long time in both cases. If they have a push registration, it also lets them [sleep] for days.
-//! Jitsi's clients have [`JITSI_TIMEOUT`] in both cases.
+//! Jitsi's participants have [`JITSI_TIMEOUT`] in both cases. jicofo and the videobridges have it only after a node failure.
 //!
 //! Times that an administrator has set, or that a client was granted at its request, hold in both cases. So does the
 //! time of bridges: `callbridge` notices within seconds, and those who send to a bridge need their errors soon.
@@ -25,6 +25,8 @@ const AFTER_NODE_FAILURE: u32 = sleep::DEFAULT_DETACH_SECONDS;
 const LONG_TIMEOUT: Duration = Duration::from_secs(AFTER_NODE_FAILURE as u64 - 1);
 /// With a longer time, participants who left while their node failed would stay in their conferences.
 const JITSI_TIMEOUT: Duration = Duration::from_secs(60);
+/// The calls of a crashed videobridge are silent until its session ends. Jitsi's Prosody waits as long.
+const JITSI_PROGRAM_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The times that this node gives to the sessions of clients, in seconds.
 #[derive(Debug, Clone, Copy)]
@@ -33,8 +35,10 @@ pub struct DetachTimes {
     /// Within a shorter time, no other node might take over.
     least: Duration,
     most: Duration,
-    /// Whether the settings allow [`AFTER_NODE_FAILURE`].
+    /// Whether the settings allow a longer time after a node failure.
     extends: bool,
+    /// That time.
+    after_failure: u32,
 }
 
 impl DetachTimes {
@@ -50,6 +54,7 @@ impl DetachTimes {
             least: timing.quorum_grace,
             most: times.detach_max,
             extends: is_default(clients, timing) && allows_long,
+            after_failure: AFTER_NODE_FAILURE,
         }
     }
 
@@ -77,6 +82,19 @@ impl DetachTimes {
         }
     }
 
+    /// The times of jicofo and the videobridges on a node with these times.
+    pub(crate) fn for_jitsi_programs(self) -> Self {
+        match self.extends {
+            true => Self {
+                usual: JITSI_PROGRAM_TIMEOUT,
+                most: self.most.max(JITSI_TIMEOUT),
+                after_failure: JITSI_TIMEOUT.as_secs() as u32,
+                ..self
+            },
+            false => self,
+        }
+    }
+
     /// The time of a client that asks for `asked`, if its stream ends on a healthy node.
     pub(crate) fn granted(&self, asked: Option<u32>) -> u32 {
         let asked = asked.map_or(self.usual, |asked| {
@@ -94,7 +112,7 @@ impl DetachTimes {
     pub(crate) fn attached(&self, had: u32) -> u32 {
         let had = self.detached(had);
         match self.extends && (had == 0 || had == self.granted(None)) {
-            true => AFTER_NODE_FAILURE,
+            true => self.after_failure,
             false => had,
         }
     }
@@ -102,7 +120,7 @@ impl DetachTimes {
     /// Like [`Self::attached`], for a session that may have got the short default before chat was enabled.
     pub(crate) fn resumed(&self, had: u32) -> u32 {
         match self.extends && u64::from(had) == Timing::default().detach_timeout.as_secs() {
-            true => AFTER_NODE_FAILURE,
+            true => self.after_failure,
             false => self.attached(had),
         }
     }
@@ -119,9 +137,9 @@ impl DetachTimes {
     /// The time of a session whose stream ends while this node is healthy. A client can rely on it, so `<enabled/>`
     /// announces it.
     pub(crate) fn detached(&self, attached: u32) -> u32 {
-        match attached {
-            AFTER_NODE_FAILURE => self.granted(None),
-            seconds => seconds,
+        match attached == AFTER_NODE_FAILURE || attached == self.after_failure {
+            true => self.granted(None),
+            false => attached,
         }
     }
 }
@@ -217,6 +235,25 @@ mod tests {
             assert_eq!(found, [expected; 2], "{set:?}, {asked:?}");
         }
         assert_eq!(times([None; 3]).for_jitsi().resumed(LONG), 60);
+    }
+
+    #[test]
+    fn jitsi_programs_wait_15_s_unless_their_node_has_failed() {
+        for (set, asked, healthy, failed) in [
+            ([None, None, None], None, 15, 60),
+            ([None, None, None], Some(300), 15, 60),
+            ([None, None, None], Some(10), 10, 10),
+            ([Some(20), None, None], None, 20, 20),
+            ([None, Some(60), None], None, 60, 60),
+        ] {
+            let times = times(set).for_jitsi_programs();
+            let attached = times.attached(times.granted(asked));
+            let found = (times.left(attached, false), attached);
+            assert_eq!(found, (healthy, failed), "{set:?}, {asked:?}");
+        }
+
+        let times = times([None; 3]).for_jitsi_programs();
+        assert_eq!([15, 30, 60, LONG].map(|had| times.resumed(had)), [60; 4]);
     }
 
     #[test]

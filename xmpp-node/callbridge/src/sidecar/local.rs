@@ -22,6 +22,7 @@ pub(crate) struct Local {
     pub(crate) framer: Framer,
     /// `xml:lang` of its header.
     lang: Option<String>,
+    header_sent: bool,
 }
 
 /// Why a local stream ended.
@@ -65,15 +66,21 @@ impl Local {
             stream,
             framer: Framer::new(settings.limits),
             lang: None,
+            header_sent: false,
         };
         let result = match tokio::time::timeout(AUTHENTICATE, local.negotiate(settings, id)).await {
             Ok(result) => result,
             Err(_) => Err(LocalError::Late),
         };
-        match result {
-            Ok(()) => Ok(local),
-            Err(error) => Err(local.refuse(error).await),
+        let Err(error) = result else {
+            return Ok(local);
+        };
+
+        // Even an error in the component's header follows a header (RFC 6120, 4.9.1.2).
+        if !local.header_sent && matches!(error, LocalError::Refused(_) | LocalError::Late) {
+            local.write_header(settings, id).await?;
         }
+        Err(local.refuse(error).await)
     }
 
     /// Sends `<handshake/>`, which tells the component that it is served.
@@ -125,12 +132,7 @@ impl Local {
         let Frame::Open(header) = self.next_frame().await? else {
             return Err(StreamCondition::NotWellFormed.into());
         };
-        let answer = stream_header(ns::COMPONENT_ACCEPT)
-            .attr("from", &settings.jid)
-            .attr("id", id)
-            .attr("xml:lang", "en")
-            .document_start();
-        self.stream.write_all(answer.as_bytes()).await?;
+        self.write_header(settings, id).await?;
         if header.content_ns != ns::COMPONENT_ACCEPT {
             return Err(StreamCondition::InvalidNamespace.into());
         }
@@ -159,6 +161,16 @@ impl Local {
             return Err(StreamCondition::NotAuthorized.into());
         }
         Ok(())
+    }
+
+    async fn write_header(&mut self, settings: &Settings, id: &str) -> std::io::Result<()> {
+        self.header_sent = true;
+        let header = stream_header(ns::COMPONENT_ACCEPT)
+            .attr("from", &settings.jid)
+            .attr("id", id)
+            .attr("xml:lang", "en")
+            .document_start();
+        self.stream.write_all(header.as_bytes()).await
     }
 
     async fn next_frame(&mut self) -> Result<Frame, LocalError> {

@@ -12,6 +12,7 @@
 //! | `notice` | notices and errors |
 //! | `proxy` | requests to the focus |
 //! | `join` | who may enter |
+//! | `leave` | the answer to a program that leaves a room which it is not in |
 //! | `rooms` | the other rules of rooms, and what follows from their events |
 //! | `lobby` | the lobby, also for guests who wait for a host |
 //! | `auto_lobby` | lobbies that open without a moderator, and the tokens that bypass a lobby |
@@ -28,6 +29,7 @@ mod auto_lobby;
 mod breakout;
 mod files;
 mod join;
+mod leave;
 mod listing;
 mod lobby;
 mod metadata;
@@ -87,6 +89,10 @@ impl Module for Jitsi {
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let site = cx.state(THIS).site.as_ref()?;
+        if let Some(answer) = leave::answer(cx, site, envelope) {
+            return Some(answer);
+        }
+
         let stanza = envelope.stanza;
         let Some(service) = site.service_at(cx, envelope.domain) else {
             return site

@@ -72,7 +72,7 @@ use self::established::Established;
 use self::negotiation::Requested;
 pub(super) use self::negotiation::bound as bind_result;
 use super::device::Answer;
-use super::{Action, Directory, Host, Input, Login, Server};
+use super::{Action, Directory, Host, Input, Login, Server, failed};
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, StreamHeader};
 use crate::jid::Jid;
@@ -170,9 +170,13 @@ pub struct ClientStream {
     directory: Directory,
     /// The client polls by HTTP.
     is_polled: bool,
+    /// The client is not offered XEP-0198.
+    is_unmanaged: bool,
     /// The addresses in the client's certificate, which the caller has verified.
     certified: Vec<Jid>,
     header_sent: bool,
+    /// The stream was restarted after SASL, and the server has not written its new header yet.
+    owes_header: bool,
     /// `from` and `xml:lang` of the client's first header, until it has authenticated. With SASL2 there is no second one.
     from: Option<Jid>,
     lang: Option<String>,
@@ -205,10 +209,12 @@ impl ClientStream {
             lacks: None,
             directory: Directory::Off,
             is_polled: false,
+            is_unmanaged: false,
             server,
             entropy: Entropy { entropy, drawn: 0 },
             channel,
             header_sent: false,
+            owes_header: false,
             from: None,
             lang: None,
             sasl2: None,
@@ -234,6 +240,11 @@ impl ClientStream {
                 self.server.capabilities,
             ) = (host.domain, host.anonymous, host.capabilities);
         }
+    }
+
+    /// Neither offers nor grants XEP-0198 after the stream restart, so the session ends with its connection.
+    pub fn withhold_management(&mut self) {
+        self.is_unmanaged = true;
     }
 
     /// Whether a session is bound, so that stanzas may flow.
@@ -385,6 +396,12 @@ impl ClientStream {
             (State::Binding { user, requested }, Input::Refused(refusal)) => {
                 self.refused(user, &requested, refusal, out)
             }
+            (state @ State::Established(_), Input::Frame(Frame::Element(element)))
+                if self.is_unmanaged && element.is("enable", ns::SM) =>
+            {
+                out.push(Action::Write(failed("feature-not-implemented")));
+                Ok(state)
+            }
             (State::Established(mut established), Input::Frame(Frame::Element(element))) => {
                 established.element(&element, out)?;
                 Ok(State::Established(established))
@@ -457,7 +474,7 @@ impl ClientStream {
         if user.generation.is_some() && from.is_some_and(|from| from.bare_str() != own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }
-        let text = features::after_authentication(&self.server, self.is_polled);
+        let text = features::after_authentication(&self.server, self.is_polled, !self.is_unmanaged);
         out.push(Action::Write(text));
         let lang = header.lang.clone();
         Ok(State::AwaitBind {
@@ -480,15 +497,15 @@ impl ClientStream {
     }
 
     fn write_header(&mut self, to: Option<&Jid>, out: &mut Vec<Action>) {
-        self.header_sent = true;
+        (self.header_sent, self.owes_header) = (true, false);
         let id = self.entropy.draw();
         out.push(Action::Write(header::write(&self.server.domain, &id, to)));
     }
 
-    /// Ends the stream with an error. An error in the client's header is answered by a header first
+    /// Ends the stream with an error. Each stream, also the one after SASL, begins with a header
     /// (RFC 6120, 4.9.1.2).
     fn fail(&mut self, error: &StreamError, out: &mut Vec<Action>) {
-        if !self.header_sent {
+        if !self.header_sent || self.owes_header {
             self.write_header(None, out);
         }
         out.push(Action::Write(error.to_xml()));
@@ -497,7 +514,7 @@ impl ClientStream {
     }
 
     fn finish(&mut self, closed_by_peer: bool, out: &mut Vec<Action>) {
-        if self.header_sent {
+        if self.header_sent && !self.owes_header {
             out.push(Action::Write("</stream:stream>".to_owned()));
         }
         out.push(Action::Finish { closed_by_peer });

@@ -291,6 +291,8 @@ impl Level {
     pub const TOKEN_MODERATORS: Self = V0_5;
     /// Recording and dialling in Jitsi need the moderator role or a feature in the token.
     pub const FOCUS_REQUEST_FILTER: Self = V0_5;
+    /// One of Jitsi's programs gets an answer when it leaves a room that it is not in.
+    pub const ANSWERED_LEAVES: Self = V0_5;
     /// The stored token keys of a domain can be on the curve P-521.
     pub const P521_KEYS: Self = V0_5;
     /// Certificates and CAs can be trusted for one remote domain.

@@ -4,6 +4,7 @@ mod bounds;
 mod breakout;
 mod components;
 mod embedding;
+mod leave;
 mod lobby;
 mod rules;
 mod tokens;

@@ -38,21 +38,21 @@ pub(super) fn mechanisms(
 /// still ask for it, XEP-0198, versions of contact lists (RFC 6121, 2.6), subscriptions approved in
 /// advance (RFC 6121, 3.4), the state of a client (XEP-0352), limits (XEP-0478), and entity
 /// capabilities (XEP-0115). A client that polls by HTTP is offered neither XEP-0198 nor XEP-0352.
-pub(super) fn after_authentication(server: &Server, is_polled: bool) -> String {
+pub(super) fn after_authentication(server: &Server, is_polled: bool, may_enable: bool) -> String {
     let binding = element("bind").ns(ns::BIND).empty()
         + element("session")
             .ns(ns::SESSION)
             .child(element("optional").empty());
-    of_session(server, is_polled, binding, false)
+    of_session(server, is_polled, binding, may_enable)
 }
 
 /// The same after Bind2 (XEP-0386), without what is negotiated already. xmpp.js would negotiate it again.
 pub(super) fn after_binding(server: &Server, is_polled: bool, is_managed: bool) -> String {
-    of_session(server, is_polled, Xml::default(), is_managed)
+    of_session(server, is_polled, Xml::default(), !is_managed)
 }
 
-fn of_session(server: &Server, is_polled: bool, binding: Xml, is_managed: bool) -> String {
-    let management = (!is_polled && !is_managed).then(|| element("sm").ns(ns::SM).empty());
+fn of_session(server: &Server, is_polled: bool, binding: Xml, may_enable: bool) -> String {
+    let management = (!is_polled && may_enable).then(|| element("sm").ns(ns::SM).empty());
     let client_state = (server.level >= Level::DEVICES && !is_polled)
         .then(|| element("csi").ns(ns::CLIENT_STATE).empty());
     let features = [

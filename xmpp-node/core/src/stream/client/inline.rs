@@ -216,7 +216,7 @@ impl ClientStream {
 
     fn without_session(&self, inline: Inline, out: &mut Vec<Action>) -> State {
         let (user, mut success) = (inline.user, inline.success);
-        success.features = features::after_authentication(&self.server, self.is_polled);
+        success.features = features::after_authentication(&self.server, self.is_polled, true);
         out.push(success.write(&self.address(&user), Xml::default()));
         State::AwaitBind { user }
     }

@@ -355,6 +355,7 @@ impl ClientStream {
         }
         out.push(Action::Write(message("success", ns::SASL, proof)));
         out.push(Action::Restart);
+        self.owes_header = true;
         State::AwaitRestart { user }
     }
 

@@ -664,3 +664,46 @@ fn stream_ids_and_nonces_never_repeat_and_follow_from_the_secret() {
     };
     assert!(!drawn.contains(&other.draw()));
 }
+
+#[test]
+fn an_error_after_sasl_follows_one_new_header() {
+    let other_sender = HEADER.replace("to=", "from='romeo@example.test' to=");
+    let other_domain = HEADER.replace("example.test", "other.test");
+    for input in [
+        "<iq type='get' id='p'/>",
+        "<<",
+        &other_sender,
+        &other_domain,
+        "",
+    ] {
+        let mut run = Run::new(false);
+        run.send(HEADER);
+        run.login("SCRAM-SHA-256", "juliet", "secret");
+
+        let out = match input {
+            "" => run.input(Input::Close(StreamCondition::ConnectionTimeout.into())),
+            text => run.send(text),
+        };
+        let (before, _) = out.split_once("<stream:error>").expect("an error");
+        assert_eq!(
+            before.matches("<stream:stream ").count(),
+            1,
+            "{input}: {out}"
+        );
+    }
+}
+
+#[test]
+fn withheld_management_is_neither_offered_nor_granted() {
+    let mut run = Run::new(false);
+    run.send(HEADER);
+    run.login("SCRAM-SHA-256", "juliet", "secret");
+    run.machine.withhold_management();
+    assert!(!run.send(HEADER).contains(ns::SM));
+
+    run.send("<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>");
+    run.input(bound(0, 0));
+    let out = run.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>");
+    assert!(out.starts_with("<failed "), "{out}");
+    assert!(run.machine.is_established());
+}

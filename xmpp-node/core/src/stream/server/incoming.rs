@@ -203,6 +203,12 @@ impl IncomingStream {
         self.remote.as_deref()
     }
 
+    /// Whether the peer has enabled XEP-0198.
+    #[must_use]
+    pub fn is_managed(&self) -> bool {
+        self.management.is_some()
+    }
+
     /// Whether the machine takes no more frames. The caller then waits for the submitted stanzas, and calls [`Self::finish`].
     #[must_use]
     pub fn has_ended(&self) -> bool {
