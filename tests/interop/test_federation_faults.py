@@ -1,6 +1,6 @@
 """No acknowledged message for another server is lost, bounced or reordered when links and nodes fail, and no server delays another.
 
-The table of losses and duplicates in README.md rests on these tests.
+The section "Other servers" of docs/concepts/delivery.md rests on these tests.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ import pytest
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
 from person import PATIENCE, Person, new_name
-from raw_client.protocol import shown
+from raw_client.protocol import condition_of, shown
 from sites import S2S, Ours, ThrottlingProsody
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
@@ -273,3 +273,21 @@ async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World)
     print(f"{len(victim.inbox)} of {flood} have arrived")
     # Each commit takes one window of the flood, whose rest waits in its sender's buffers. In one queue, all of it would come first.
     assert len(victim.inbox) < flood / 2 and flooder.received.empty()
+
+
+async def test_a_node_that_stops_reads_a_long_stream_to_its_end(world: World) -> None:
+    (ours,) = await world.sites("ours")
+    ann, remote = await Person.new(ours, at=ours.hosts[1]), await Remote.greet(ours, "backlog.test")
+    await remote.authenticate()
+    restart = asyncio.create_task(asyncio.to_thread(ours.restart, ours.hosts[0]))
+    assert condition_of(await remote.take(PATIENCE)) == "system-shutdown"
+
+    # A backlog that arrives for longer than the node waits for a silent peer.
+    for number in range(30):
+        remote.send(f"<message from='bob@backlog.test' to='{ann.jid}' type='chat'><body>{number}</body></message>")
+        await asyncio.sleep(0.1)
+    remote.send("</stream:stream>")
+
+    for number in range(30):
+        await ann.read(number)
+    await restart

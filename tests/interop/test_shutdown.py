@@ -7,7 +7,7 @@ import urllib.request
 import pytest
 
 from harness import CEILING, eventually
-from raw_client.protocol import CLOSED, body, condition_of
+from raw_client.protocol import CLOSED, LOST, body, condition_of
 from raw_client.stream import Stream
 
 pytestmark = pytest.mark.harms
@@ -83,3 +83,32 @@ async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsew
     assert after - before in (0, 1)
     returned = await Stream.component(one, here)
     await returned.fence(here.jid, cluster.domain)
+
+
+@pytest.mark.parametrize("kind", ["bridge", "client"])
+async def test_a_node_that_stops_accepts_what_crosses_its_closing_tag(cluster, kind):
+    _, (victim, other) = await cluster.whole()
+    there = cluster.bridge()
+    witness = await Stream.component(other, there)
+    if kind == "bridge":
+        here = cluster.bridge()
+        stream, sender = await Stream.component(victim, here), here.jid
+    else:
+        stream = await Stream.user(victim, cluster.user("crossing", "correct horse"), "correct horse")
+        sender = stream.jid
+
+    victim.terminate()
+    assert condition_of(await stream.take()) == "system-shutdown"
+    assert await stream.take() is CLOSED
+    for number in range(3000):
+        stream.send(f"<message from='{sender}' to='{there.jid}'><body>{number}</body></message>")
+    stream.send("</stream:stream>")
+
+    assert [body(await witness.next()) for _ in range(3000)] == [str(number) for number in range(3000)]
+    assert await stream.take() is LOST, "nothing follows the closing tag"
+    if kind == "bridge":
+        # Its closing tag only answered ours, so its queue still exists.
+        witness.send(f"<message from='{there.jid}' to='{sender}'><body>later</body></message>")
+        assert await witness.fence(there.jid, cluster.domain) == []
+        assert body(await (await Stream.component(other, here)).next()) == "later"
+    await cluster.whole()

@@ -37,6 +37,7 @@ pub(crate) mod polling;
 mod rate_limit;
 mod session;
 mod starttls;
+mod stopping;
 mod window;
 mod writing;
 
@@ -71,7 +72,7 @@ pub(crate) use bound::FREE_BYTES;
 pub(crate) use completion::Completer;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
-pub(crate) use ending::close;
+pub(crate) use ending::{close, linger_until};
 pub(crate) use fan_out::Turn;
 pub use fan_out::Turns;
 pub(crate) use flood::Flood;
@@ -171,7 +172,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let mut alarm = std::pin::pin!(sleep_until(connection.deadline()));
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
-            connection.close(StreamError::new(StreamCondition::SystemShutdown));
+            connection.stop();
         }
         let reading = connection.advance();
         if connection.authenticated {
@@ -326,6 +327,8 @@ struct Connection {
     /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so its remaining input is
     /// still read until then.
     drain_by: Option<Instant>,
+    /// Set when the node has closed its side, and still reads; see [`stopping`].
+    lingers_since: Option<Instant>,
     finished: bool,
     closed_by_peer: bool,
     /// The bridge that has this stream, once the log says so.
@@ -364,6 +367,7 @@ impl Connection {
             negotiate_by: authenticate_by,
             heard_at: now,
             drain_by: None,
+            lingers_since: None,
             finished: false,
             closed_by_peer: false,
             registered: None,
@@ -530,6 +534,7 @@ impl Connection {
 
     fn perform(&mut self, action: Action) {
         match action {
+            Action::Write(_) if self.lingers_since.is_some() => {}
             Action::Write(text) => self.out.bytes.extend_from_slice(text.as_bytes()),
             Action::Verify { domain, presented } => self.verify(domain, presented, false),
             Action::Bind {
@@ -606,13 +611,19 @@ impl Connection {
             }
             Action::Finish { closed_by_peer } => {
                 self.finished = true;
-                self.closed_by_peer = closed_by_peer;
+                // A closing tag that only answers ours does not end the session.
+                self.closed_by_peer = closed_by_peer && self.lingers_since.is_none();
             }
         }
     }
 
     fn tick(&mut self) {
         let now = Instant::now();
+        if let Some(until) = self.lingers_until() {
+            self.finished |= until <= now;
+            return;
+        }
+
         if !self.machine.is_established() && now >= self.negotiate_by {
             self.close(StreamError::new(StreamCondition::ConnectionTimeout));
             return;
@@ -644,6 +655,10 @@ impl Connection {
     }
 
     fn deadline(&self) -> Instant {
+        if let Some(until) = self.lingers_until() {
+            return until;
+        }
+
         let negotiation = (!self.machine.is_established()).then_some(self.negotiate_by);
         let session = self
             .session
@@ -666,7 +681,8 @@ impl Connection {
     }
 
     fn ending(&self) -> StreamEnd {
-        match (self.machine.error(), self.finished) {
+        let stopped = self.lingers_since.map(|_| StreamCondition::SystemShutdown);
+        match (stopped.or_else(|| self.machine.error()), self.finished) {
             (Some(condition), _) => StreamEnd::Error(condition),
             (None, false) => StreamEnd::Lost,
             (None, true) if self.closed_by_peer => StreamEnd::Closed,

@@ -78,6 +78,8 @@ pub(super) struct Bound {
     pub(super) probed: bool,
     pub(super) idle_asked: bool,
     pub(super) ended: bool,
+    /// The node has closed its side of the stream, and only reads the rest.
+    pub(super) lingers: bool,
     /// The peer answers pings again, which it had ceased to do, and that is not proposed yet.
     pub(super) answers_again: bool,
     /// The peer has asked for XEP-0198. Nothing is written until that is decided.
@@ -136,7 +138,8 @@ impl Bound {
         };
         drop(router);
         self.rate_limit.set(rates);
-        if self.signal.take_probe() {
+        // A newcomer gets the name as soon as a lingering stream has ended.
+        if self.signal.take_probe() && !self.lingers {
             self.probed = true;
             self.ask_for_life(context, start, out);
         }
@@ -321,7 +324,7 @@ impl Bound {
 
     /// Waits for the turn of the last commands of a stream: if its session ends with it, all its rooms are told.
     pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Permits {
-        let lasts = !closed && self.resumable && self.confirmation.mode() == Mode::Managed;
+        let lasts = !closed && self.can_resume();
         let turns = async {
             // The stream could otherwise wait for its own shares.
             self.window.release(&context.applied).await;
@@ -344,6 +347,17 @@ impl Bound {
             _ = welcome.wait_for(|now| *now == Welcome::Shut) => {}
         }
         self.turn.take()
+    }
+
+    /// Whether neither a pause nor a full window keeps a further stanza from being read.
+    pub(super) fn has_room(&self, context: &StreamContext) -> bool {
+        let (stanzas, bytes) = (self.packer.count().into(), self.packer.len() as u64);
+        !self.is_paced() && self.window.is_open(&context.limits, stanzas, bytes)
+    }
+
+    /// Whether the peer can resume the session on another stream.
+    pub(super) fn can_resume(&self) -> bool {
+        self.resumable && self.confirmation.mode() == Mode::Managed
     }
 
     /// Whether reading pauses, since the peer is faster than it may be.

@@ -357,6 +357,7 @@ impl ServedSession {
                     probed: false,
                     idle_asked: false,
                     ended: false,
+                    lingers: false,
                     answers_again: false,
                     enabling: false,
                     client_state: ClientState::default(),
@@ -407,8 +408,12 @@ impl ServedSession {
             Self::Nothing => true,
             // Input waits in the socket until the bind is decided.
             Self::Asked(_) => false,
+            // What is not read now is lost, so rate limits no longer apply.
+            Self::Bound(bound) if bound.lingers => {
+                bound.waits_until = None;
+                bound.has_room(context)
+            }
             Self::Bound(bound) => {
-                let (stanzas, bytes) = (bound.packer.count(), bound.packer.len() as u64);
                 let waited = bound.waits_until.is_some();
                 let limits = [&mut bound.rate_limit, &mut bound.overhead]
                     .into_iter()
@@ -421,10 +426,7 @@ impl ServedSession {
                     });
                 }
                 bound.waits_until = bound.waits_until.max(bound.flood.waits_until());
-                !bound.is_paced()
-                    && bound
-                        .window
-                        .is_open(&context.limits, u64::from(stanzas), bytes)
+                bound.has_room(context)
             }
         }
     }
@@ -517,7 +519,7 @@ impl ServedSession {
         if let Self::Bound(bound) = self {
             bound.confirmation.heard(start.elapsed());
             bound.idle_asked = false;
-            if std::mem::take(&mut bound.probed) {
+            if std::mem::take(&mut bound.probed) && !bound.lingers {
                 proposals.propose(&Command::Keep {
                     session: bound.session,
                     stream: bound.stream,
@@ -618,9 +620,10 @@ impl ServedSession {
             return None;
         }
         // A node that has lost its quorum may have lost its whole network, so its clients may not learn that it closes.
-        let failed = *context.welcome.borrow() == Welcome::Shut && !context.contact.is_open();
+        let is_shut = *context.welcome.borrow() == Welcome::Shut;
+        let failed = is_shut && !context.contact.is_open();
         if let Some(attached) = attached.filter(|_| !closed && !failed) {
-            let seconds = detach_time_when_detached(context, session, attached);
+            let seconds = detach_time_when_detached(context, session, attached, is_shut);
             if seconds != attached {
                 propose_detach_time(context, session, stream, seconds);
             }
@@ -645,11 +648,22 @@ fn detach_time_when_resumed(context: &StreamContext, session: SessionId) -> Opti
     has_time.then(|| times.resumed(session.detach_seconds))
 }
 
-/// The time that the session of a client gets when its stream ends while this node is healthy.
-fn detach_time_when_detached(context: &StreamContext, id: SessionId, attached: u32) -> u32 {
+/// The time that the session of a client gets when its stream ends while this node is healthy. If the node `is_shut`,
+/// it has ended the stream itself.
+fn detach_time_when_detached(
+    context: &StreamContext,
+    id: SessionId,
+    attached: u32,
+    is_shut: bool,
+) -> u32 {
     let router = context.applied.router();
     let session = router.session(id);
     let kind = session.map_or(ClientKind::Other, |it| ClientKind::of(&router, &it.name));
+    // Their short time is for a program that has crashed.
+    if kind == ClientKind::JitsiProgram && is_shut {
+        return attached;
+    }
+
     let can_sleep = sleep::can_sleep(&router, id);
     let seconds = context.detach_times(kind).left(attached, can_sleep);
     let sleeps = seconds == sleep::DEFAULT_DETACH_SECONDS || sleep::timeout(&router).is_some();

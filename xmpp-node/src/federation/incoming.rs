@@ -9,6 +9,7 @@
 //! | `peer` | what the machine asks about the certificate and the policy; refusals |
 //! | `intake` | prepares and proposes stanzas, and decides when reading pauses |
 //! | `loss` | reports a stream that was cut, or whose server stops |
+//! | `stopping` | when a stopping node closes a stream |
 //! | `senders` | the streams and the rates of each remote domain |
 //!
 //! | Kept for a stream | Bound |
@@ -22,6 +23,7 @@ mod intake;
 mod loss;
 mod peer;
 mod senders;
+mod stopping;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,8 +56,6 @@ const START_TAG_BYTES: usize = 64 << 10;
 const UNREAD_BYTES: usize = 64 << 10;
 /// A stream without a stanza is closed after this time. Prosody never closes one itself.
 const IDLE: Duration = Duration::from_secs(1800);
-/// How long stanzas are still read after our closing tag.
-const DRAIN: Duration = Duration::from_secs(2);
 /// How long the end of a stream waits for the acceptance of its stanzas, and then for the peer.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -81,7 +81,9 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         peer: Peer::new(federation, chain, &unauthenticated),
         unauthenticated: Some(unauthenticated),
         ends_at: authenticate_by,
-        is_closing: false,
+        last_stanza: None,
+        stops_since: None,
+        closed_at: None,
     };
     let (mut reader, mut writer) = split(socket);
     let slot = stream.intake.slot();
@@ -148,7 +150,11 @@ struct Stream {
     unauthenticated: Option<Unauthenticated>,
     /// The end of the time to authenticate, to be idle, or to close, whichever applies.
     ends_at: Instant,
-    is_closing: bool,
+    last_stanza: Option<Instant>,
+    /// When the node began to stop.
+    stops_since: Option<Instant>,
+    /// When the node closed its side.
+    closed_at: Option<Instant>,
 }
 
 impl Stream {
@@ -197,7 +203,7 @@ impl Stream {
                 () = self.intake.turn() => {}
                 _ = welcome.changed() => {
                     if *welcome.borrow_and_update() == Welcome::Shut {
-                        self.close(Some(StreamCondition::SystemShutdown.into()));
+                        self.stop();
                     }
                 }
                 _ = policy.changed() => {
@@ -249,11 +255,22 @@ impl Stream {
             }
         }
         self.intake.submit();
-        if self.intake.stanzas() > stanzas && !self.is_closing {
-            self.ends_at = Instant::now() + IDLE;
+        if self.intake.stanzas() > stanzas {
+            self.heard_stanza();
         }
         // The socket is read only when no frame is left, or the buffer would grow.
         is_exhausted && self.reads()
+    }
+
+    fn heard_stanza(&mut self) {
+        let now = Instant::now();
+        self.last_stanza = Some(now);
+        match (self.closed_at, self.stops_since) {
+            (None, _) => self.ends_at = now + IDLE,
+            (Some(closed_at), Some(_)) => self.ends_at = connection::linger_until(closed_at, now),
+            // A peer that is evicted must not keep its place by sending.
+            (Some(_), None) => {}
+        }
     }
 
     /// Whether an authenticated peer has sent more than was handled.
@@ -342,20 +359,21 @@ impl Stream {
     }
 
     fn close(&mut self, error: Option<StreamError>) {
-        if !std::mem::replace(&mut self.is_closing, true) {
-            self.ends_at = Instant::now() + DRAIN;
+        if self.closed_at.is_none() {
+            let now = Instant::now();
+            (self.closed_at, self.ends_at) = (Some(now), connection::linger_until(now, now));
             self.input(Input::Close(error));
         }
     }
 
     /// When the certificate of an authenticated peer expires.
     fn expires(&self) -> Option<Instant> {
-        let is_open = self.unauthenticated.is_none() && !self.is_closing;
+        let is_open = self.unauthenticated.is_none() && self.closed_at.is_none();
         self.peer.expires.filter(|_| is_open)
     }
 
     fn deadline(&self) -> Instant {
-        [self.intake.waits_until(), self.expires()]
+        [self.intake.waits_until(), self.expires(), self.stops_at()]
             .into_iter()
             .flatten()
             .fold(self.ends_at, Instant::min)
@@ -364,11 +382,13 @@ impl Stream {
     fn tick(&mut self) {
         let now = Instant::now();
         self.intake.tick(now);
-        if self.expires().is_some_and(|it| it <= now) {
+        if self.stops_at().is_some_and(|it| it <= now) {
+            self.close(Some(StreamCondition::SystemShutdown.into()));
+        } else if self.expires().is_some_and(|it| it <= now) {
             // A peer with a new certificate connects again (RFC 6120, 13.7.2.3).
             let error = StreamError::new(StreamCondition::Reset);
             self.close(Some(error.with_text("your certificate has expired")));
-        } else if self.ends_at <= now && self.is_closing {
+        } else if self.ends_at <= now && self.closed_at.is_some() {
             self.input(Input::Abort(None));
         } else if self.ends_at <= now {
             let timeout = StreamError::new(StreamCondition::ConnectionTimeout)

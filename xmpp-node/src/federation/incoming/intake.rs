@@ -42,6 +42,8 @@ pub(super) struct Intake {
     /// The bytes of the stanzas in the packer that do not enter the log.
     dropped: usize,
     waits_until: Option<Instant>,
+    /// Whether the node stops, so that rate limits no longer apply.
+    is_unlimited: bool,
     slot: Arc<Slot>,
     /// The bytes of the last frame.
     frame_bytes: usize,
@@ -69,6 +71,7 @@ impl Intake {
             overhead: RateLimit::new(Rates::OVERHEAD, now),
             dropped: 0,
             waits_until: None,
+            is_unlimited: false,
             slot: Arc::default(),
             frame_bytes: 0,
         }
@@ -186,11 +189,16 @@ impl Intake {
     /// Whether a further frame may be handled.
     pub(super) fn reads(&self) -> bool {
         let (stanzas, bytes) = (self.packer.count().into(), self.packer.len() as u64);
-        self.waits_until.is_none()
+        (self.waits_until.is_none() || self.is_unlimited)
             && !self.turn.is_later()
             && self
                 .window
                 .is_open(&self.federation.context.limits, stanzas, bytes)
+    }
+
+    /// Reads as fast as the cluster accepts. A stopping node loses what it has not read.
+    pub(super) fn lift_rate_limits(&mut self) {
+        self.is_unlimited = true;
     }
 
     /// The number of stanzas so far.

@@ -11,7 +11,7 @@ use super::Stream;
 impl Stream {
     pub(super) fn report_loss(&self) {
         let context = &self.peer.federation.context;
-        if self.is_closing || context.applied.router().level() < Level::REMOTE_CHECKS {
+        if self.closed_at.is_some() || context.applied.router().level() < Level::REMOTE_CHECKS {
             return;
         }
 
