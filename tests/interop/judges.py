@@ -88,6 +88,7 @@ JUDGES = {
     "OpenLDAP": (lambda: debian("slapd"), "C", "password verification and groups, including LDAP crashes and hangs during logins"),
     "Samba": (lambda: debian("samba").split(":")[-1], "C", "Active Directory: nested, primary and large groups, certificates, and a silent domain controller"),
     "oidc-provider": (lambda: npm("oidc-provider", "oidc"), "JavaScript", "OpenID Connect tokens, key rotation and a provider outage"),
+    "keepalived": (lambda: debian("keepalived"), "C", "moves a floating address when a node is killed, stops, goes silent or is cut off"),
     "HAProxy": (lambda: debian("haproxy"), "C", "failover from an unresponsive node for clients that send no pings; PROXY protocol versions 1 and 2"),
     "nginx": (lambda: debian("nginx"), "C", "forwarding of client addresses, with and without TLS to the node"),
     "Chromium": (lambda: debian("chromium"), "C++", "the web pages (login, live status, forms and logs) at desktop and phone widths"),

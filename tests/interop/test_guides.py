@@ -52,7 +52,7 @@ def test_the_guides_lead_from_three_hosts_to_an_invited_user_who_survives_a_rest
     members, visitor = hosts
     first, second, third = members
     [init] = steps("getting-started/by-hand.md", "3. Create the cluster")
-    [invite] = steps("getting-started/by-hand.md", "7. Invite a user")
+    [invite] = steps("getting-started/by-hand.md", "8. Invite a user")
     key, nightly, verify, _bucket = steps("how-to/backup.md", "Back up on hosts")
     [restore] = steps("how-to/backup.md", "Restore on hosts")
     monkeypatch.chdir(tmp_path)

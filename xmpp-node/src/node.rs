@@ -11,6 +11,7 @@
 pub(crate) mod acme;
 pub mod copies;
 pub(crate) mod events;
+mod floating;
 pub(crate) mod membership;
 mod open_files;
 mod overridden;
@@ -105,6 +106,8 @@ pub struct Node {
     pub(crate) removed: watch::Sender<Option<Removed>>,
     /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
     outdated: AtomicBool,
+    /// Whether a report of its floating addresses has found it ready since its start.
+    was_ready: AtomicBool,
     pub(crate) site: OnceLock<Site>,
     acme_port_errors: acme::PortErrors,
     pub(crate) waiting_readers: events::Waiting,
@@ -236,6 +239,7 @@ impl Node {
             stop: CancellationToken::new(),
             removed: watch::Sender::new(None),
             outdated: AtomicBool::new(false),
+            was_ready: AtomicBool::new(false),
             site: OnceLock::new(),
             acme_port_errors: acme::PortErrors::default(),
             waiting_readers: events::Waiting::default(),

@@ -2,6 +2,7 @@
 
 pub(crate) mod api;
 pub(crate) mod bosh;
+pub(crate) mod floating;
 mod http;
 pub mod listener;
 mod page;

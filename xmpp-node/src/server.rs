@@ -24,9 +24,9 @@ use crate::node::membership::Removed;
 use crate::node::parts::{admission_bounds, peer_port, raise_file_limit};
 use crate::node::settings::Settings;
 use crate::ports::bosh::Bosh;
-use crate::ports::listener;
 use crate::ports::proxies::Proxies;
 use crate::ports::upload::Files;
+use crate::ports::{floating, listener};
 use crate::replication::poison::supervision;
 use crate::runtime::{lock, managed};
 use crate::security::tls;
@@ -161,11 +161,10 @@ impl Node {
             tasks: tasks.clone(),
             bosh: Arc::clone(&bosh),
         };
-        for (listener, port, proxies) in ports {
-            tasks.spawn(listener::accept(
-                listener,
+        for port in ports {
+            tasks.spawn(floating::accept(
+                &listen.floating,
                 port,
-                proxies,
                 shared.clone(),
                 self.stop.clone(),
             ));

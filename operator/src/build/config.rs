@@ -139,6 +139,7 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
         xmpp: Xmpp {
             domain: cluster.spec.domain.clone(),
             also_at: Vec::new(),
+            floating_addresses: Vec::new(),
         },
         clients: clients(cluster),
         component: Component {

@@ -92,6 +92,7 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     );
     let mut full = config;
     full.xmpp.also_at = vec!["192.0.2.2".parse()?];
+    full.xmpp.floating_addresses = vec!["192.0.2.100".parse()?];
     full.component.plain_listen = Some("127.0.0.1:5275".parse()?);
     full.component.trusted_proxies = vec!["::1".parse().map_err(anyhow::Error::msg)?];
     full.component.chain = Some("chain.pem".into());

@@ -193,6 +193,9 @@ declare::responses! {
     WebAccounts(Vec<WebAccount>),
     /// The ACME settings and certificates.
     Acme(Box<AcmeState>),
+    /// The floating addresses of the node.
+    #[cfg(feature = "v0_5")]
+    Floating(Box<crate::status::FloatingStatus>),
     /// One application.
     #[cfg(feature = "v0_5")]
     Application(Box<ApplicationState>),

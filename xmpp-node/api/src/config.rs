@@ -28,6 +28,8 @@
 mod browsers;
 mod check;
 mod federation;
+#[cfg(feature = "v0_5")]
+mod floating;
 mod limits;
 mod proxies;
 mod store;
@@ -45,6 +47,8 @@ pub use self::check::{
     international_fault, name_fault, served_domain_fault,
 };
 pub use self::federation::{Federation, File};
+#[cfg(feature = "v0_5")]
+pub use self::floating::floating_listeners;
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
 pub use self::proxies::{Listener, Network};
 pub use self::store::Store;
@@ -112,6 +116,12 @@ pub struct Xmpp {
     /// set, `component.listen` and the listeners in `[clients]` must not use a wildcard address. Default none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also_at: Vec<IpAddr>,
+    /// Up to 16 [floating addresses](../how-to/floating-address.md), which keepalived assigns to one member at a time. The
+    /// node accepts bridges, clients and remote servers on them, on the same ports. Listeners on loopback are left out.
+    /// Default none.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub floating_addresses: Vec<IpAddr>,
 }
 
 /// `[component]`: the XEP-0114 listener.

@@ -12,6 +12,8 @@ mod disk;
 mod divergence;
 mod domains;
 mod federation;
+#[cfg(feature = "v0_5")]
+mod floating;
 mod health;
 mod level;
 #[cfg(feature = "v0_5")]
@@ -22,14 +24,13 @@ mod peer;
 mod quorum;
 pub mod reason;
 mod refusals;
+mod service;
 mod size;
 mod snapshot;
 mod store;
 mod store_faults;
 mod timing;
 mod web_apps;
-
-use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,8 @@ pub use self::federation::SpentQuota;
 pub use self::federation::{
     FederatedName, FederationLink, FederationPort, FederationStatus, LinkState,
 };
+#[cfg(feature = "v0_5")]
+pub use self::floating::FloatingStatus;
 pub use self::health::Health;
 pub use self::level::{BuildStatus, LevelStatus};
 #[cfg(feature = "v0_5")]
@@ -59,6 +62,7 @@ pub use self::peer::{LinkCause, LinkFailure, MemberRole, PeerStatus};
 pub use self::refusals::{
     ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus, StrangerStatus,
 };
+pub use self::service::ServiceStatus;
 pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
@@ -194,38 +198,20 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub push: Option<PushStatus>,
+    /// The floating addresses, if the node has any.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub floating: Option<FloatingStatus>,
+    /// Whether the node's configuration lists a trusted proxy.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_proxies: bool,
     /// The certificates from ACME, if it is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<crate::admin::AcmeStatus>,
     /// Federation, if it is enabled for a domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub federation: Option<Box<FederationStatus>>,
-}
-
-/// The XMPP domain and listener addresses of a node. Disabled listeners are omitted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ServiceStatus {
-    /// The XMPP domain.
-    pub domain: String,
-    /// The TLS listener for components.
-    pub component: SocketAddr,
-    /// The STARTTLS listener for clients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<SocketAddr>,
-    /// The direct TLS listener for clients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client_direct: Option<SocketAddr>,
-    /// The listener for other nodes.
-    pub peer: SocketAddr,
-    /// The mutual TLS listener for the admin API.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub admin: Option<SocketAddr>,
-    /// The plain HTTP listener for reverse proxies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub http: Option<SocketAddr>,
-    /// The plain HTTP listener for metrics and health checks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub metrics: Option<SocketAddr>,
 }
 
 /// Role of a node.

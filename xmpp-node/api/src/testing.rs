@@ -105,6 +105,10 @@ pub fn sample(number: u64) -> NodeStatus {
         capacities: Vec::new(),
         #[cfg(feature = "v0_5")]
         backups: None,
+        #[cfg(feature = "v0_5")]
+        floating: None,
+        #[cfg(feature = "v0_5")]
+        has_proxies: true,
         size: None,
         incoming_snapshot: None,
         #[cfg(feature = "v0_5")]

@@ -2,6 +2,7 @@
 //!
 //! For a node with a directory of its own, see [`super::home`], requests that must wait are kept for its next start.
 
+mod keepalived;
 pub(crate) mod settings;
 mod skip;
 
@@ -35,6 +36,8 @@ pub(super) enum ClusterCommand {
     Status,
     /// Print the DNS records that clients, bridges and browsers need to find the members.
     Dns,
+    /// Give this node a floating address, and print the configuration with which keepalived moves it to a healthy member.
+    Keepalived(keepalived::KeepalivedArguments),
     /// Enable clustering on a stopped node. When started, the node waits for `cluster initialize` or `cluster join`.
     Enable,
     /// Disable clustering on a stopped node. When started, the node runs standalone, without resilience.
@@ -117,6 +120,9 @@ impl ClusterCommand {
             Self::Dns => managed::refuse_with(
                 "set spec.expose, and read the DNS records from status.dns.zone",
             )?,
+            Self::Keepalived(_) => managed::refuse_with(
+                "on Kubernetes, the Services of spec.expose provide the stable addresses",
+            )?,
             Self::Trust { .. } => managed::refuse_with(
                 "the operator issues the certificates that members use to authenticate each other; for the server certificate, change spec.tls",
             )?,
@@ -128,6 +134,7 @@ impl ClusterCommand {
         let client = &target.client()?;
         match self {
             Self::Dns => records::show(client, output).await,
+            Self::Keepalived(arguments) => arguments.execute(target, client, output).await,
             Self::Enable => clustered(&target.home()?, true, output),
             Self::Disable => clustered(&target.home()?, false, output),
             Self::Trust { bundle } => setup::trust(&target.home()?, &bundle, output),

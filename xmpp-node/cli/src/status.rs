@@ -10,8 +10,21 @@ use super::{Answer, Failure, Output};
 pub(super) async fn status(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
     let status = client.status().await?;
     let found = !status.ready.ok || status.ledger.unaccounted != 0;
-    let answer = Answer::of(output, &status, || text::node_status(&status))?;
+    let answer = Answer::of(output, &status, || {
+        text::node_status(&status) + &floating_rows(&status)
+    })?;
     Ok(Answer { found, ..answer })
+}
+
+fn floating_rows(status: &NodeStatus) -> String {
+    let row = |address| {
+        let holders = match status.holders(address) {
+            names if names.is_empty() => "no member".to_owned(),
+            names => names.join(" and "),
+        };
+        format!("{:<22}: {address}, held by {holders}\n", "Floating address")
+    };
+    status.floating_addresses().into_iter().map(row).collect()
 }
 
 /// Fails on a node outside a cluster, where an empty result would be misleading.

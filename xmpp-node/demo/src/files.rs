@@ -90,6 +90,7 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
         xmpp: Xmpp {
             domain: DOMAIN.to_owned(),
             also_at: Vec::new(),
+            floating_addresses: Vec::new(),
         },
         component: Component {
             trusted_proxies: Vec::new(),

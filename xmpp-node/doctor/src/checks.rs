@@ -8,6 +8,7 @@ mod complete;
 mod directories;
 mod dns;
 mod federation;
+mod floating;
 mod leftovers;
 mod names;
 mod nodes;
@@ -25,6 +26,7 @@ use crate::finding::Finding;
 pub fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found = dns::findings(facts);
     found.extend(complete::findings(facts));
+    found.extend(floating::findings(facts));
     found.extend(ports::findings(facts));
     found.extend(certificates::findings(facts));
     found.extend(authorities::findings(facts));

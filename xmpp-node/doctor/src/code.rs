@@ -45,6 +45,11 @@ codes! {
     SrvTargetNoAddress = "srv_target_no_address", "The target of an SRV record has no A or AAAA record.";
     SrvTtl = "srv_ttl", "The TTL of an SRV record is 0 or longer than a week.";
     ForeignServer = "foreign_server", "DNS points to a server that serves the domain but belongs to another cluster or system.";
+    FloatingMissing = "floating_missing", "A cluster on hosts has neither a floating address nor a proxy, so peers keep waiting for a host that has lost power.";
+    FloatingIncomplete = "floating_incomplete", "Some members do not listen on a floating address.";
+    FloatingUnheld = "floating_unheld", "No member holds a floating address.";
+    FloatingConflict = "floating_conflict", "Several members hold the same floating address.";
+    FloatingUnpublished = "floating_unpublished", "The SRV records do not prefer the floating address.";
     PortUnreachable = "port_unreachable", "A port advertised by a node or in DNS is unreachable from this machine.";
     WrongService = "wrong_service", "A port is open but does not respond with the expected protocol.";
     Configuration = "configuration", "The configuration file is invalid or unreadable.";

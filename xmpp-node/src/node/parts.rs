@@ -14,12 +14,13 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::net::{TcpListener, TcpSocket};
 use tracing::warn;
 use xmpp_core::{framer, router};
-use xmpp_node_api::config::{Limits, Listener, OnConflict};
+use xmpp_node_api::config::{Limits, Listener, OnConflict, floating_listeners};
 
 use super::Node;
 use crate::auth::throttle::Policy;
 use crate::connection::{Rates, Resources, StreamLimits};
 use crate::node::settings::Settings;
+use crate::ports::floating;
 use crate::ports::listener::Port;
 use crate::ports::proxies::Proxies;
 use crate::replication::consensus::{Local, Timing};
@@ -55,6 +56,12 @@ pub(crate) fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener
     };
     xmpp_web::server::listen(address, open)
         .with_context(|| format!("{key}: cannot listen on {address}"))
+}
+
+/// Opens a listener on a floating address.
+pub(crate) fn bind_floating(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    floating::listen(address, BACKLOG)
+        .with_context(|| format!("xmpp.floating_addresses: cannot listen on {address}"))
 }
 
 /// The port for other nodes.
@@ -128,6 +135,9 @@ fn open_ports(
                 port.clone(),
                 proxies.clone(),
             ));
+        }
+        for address in floating_listeners(&listen.floating, address) {
+            ports.push((bind_floating(address)?, port.clone(), proxies.clone()));
         }
     }
     Ok(ports)

@@ -92,6 +92,8 @@ pub struct Listen {
     pub component: SocketAddr,
     /// Further addresses for components and clients, with the same ports.
     pub also_at: Vec<IpAddr>,
+    /// Further addresses that the host has only while keepalived assigns them to it.
+    pub floating: Vec<IpAddr>,
     /// Components without TLS; a loopback address.
     pub plain: Option<SocketAddr>,
     /// Remote servers, each with whether it uses direct TLS.
@@ -107,6 +109,16 @@ pub struct Listen {
 }
 
 impl Settings {
+    /// Whether any listener trusts a proxy.
+    pub(crate) fn has_proxies(&self) -> bool {
+        let lists = [
+            &self.bridge_proxies,
+            &self.clients.trusted_proxies,
+            &self.federation.trusted_proxies,
+        ];
+        lists.iter().any(|it| !it.is_empty())
+    }
+
     /// Reads the file and all files that it names.
     ///
     /// # Errors
@@ -238,6 +250,7 @@ impl Settings {
                 listen: Listen {
                     component: config.component.listen,
                     also_at: config.xmpp.also_at,
+                    floating: config.xmpp.floating_addresses,
                     plain: config.component.plain_listen,
                     servers,
                     peer: config.peer.listen,

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{error, info, warn};
 
 use super::Node;
@@ -41,7 +41,7 @@ impl Node {
                     quorum_seen = Instant::now();
                 }
                 // A stream proposes its last command before it ends, so streams are counted first.
-                let streams = self.streams.applied.streams() + self.federation.incoming_streams();
+                let streams = self.open_streams();
                 // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
                 // these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0
@@ -52,8 +52,16 @@ impl Node {
                 sleep(Duration::from_millis(5)).await;
             }
         };
-        if timeout(time_limit, gone).await.is_err() {
+        let deadline = Instant::now() + time_limit;
+        if timeout_at(deadline, gone).await.is_err() {
             error!("the node stopped with open streams or pending commands");
         }
+
+        let _ = timeout_at(deadline, self.await_address_release()).await;
+    }
+
+    /// The streams that may still pass stanzas to the cluster.
+    pub(super) fn open_streams(&self) -> usize {
+        self.streams.applied.streams() + self.federation.incoming_streams()
     }
 }

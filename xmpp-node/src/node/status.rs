@@ -301,6 +301,8 @@ impl Node {
                 .collect(),
             jitsi: self.jitsi_status(),
             backups: health.backups,
+            floating: health.floating,
+            has_proxies: self.settings.has_proxies(),
             capacities: self.capacities(health.store.as_ref()),
             store: health.store,
             erasures: self.erasure_status(),

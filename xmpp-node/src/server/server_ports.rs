@@ -1,8 +1,10 @@
 //! Opens the ports for remote servers while federation is enabled and this node serves streams.
 //!
-//! A node that does not serve refuses the TCP connection, because other servers try the next SRV target only then. A port that cannot
-//! be opened is reported and retried, and never stops the node. Without federation, this task only waits for a change of the settings.
+//! A node that does not serve refuses the TCP connection, because other servers try the next SRV target only then. The ports on floating
+//! addresses [stay open](floating). A port that cannot be opened is reported and retried, and never stops the node. Without federation,
+//! this task only waits for a change of the settings.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,8 +18,9 @@ use xmpp_node_api::status::FederationPort;
 
 use crate::connection::Welcome;
 use crate::node::Node;
-use crate::node::parts::bind;
-use crate::ports::listener::{self, Port, Shared};
+use crate::node::parts::{bind, bind_floating};
+use crate::ports::floating;
+use crate::ports::listener::{Port, Shared};
 use crate::ports::proxies::Proxies;
 
 const RETRY: Duration = Duration::from_secs(1);
@@ -25,6 +28,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// A port. Dropping the guard closes it.
 struct Listener {
     status: FederationPort,
+    is_floating: bool,
     guard: Option<DropGuard>,
 }
 
@@ -53,6 +57,10 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
             displacing.get_or_insert_with(|| displace_slow(&node));
         }
         for listener in &mut listeners {
+            if listener.is_floating && listener.guard.is_some() {
+                continue;
+            }
+
             if !is_serving {
                 listener.guard = None;
                 listener.status.error = Some(FederationPort::NOT_READY.to_owned());
@@ -86,12 +94,13 @@ fn report_opening(node: &Node) -> bool {
 }
 
 fn closed(node: &Node) -> Vec<Listener> {
-    let listener = |&(address, direct_tls)| Listener {
+    let listener = |&(address, direct_tls): &(SocketAddr, bool)| Listener {
         status: FederationPort {
             address,
             direct_tls,
             error: None,
         },
+        is_floating: node.settings.listen.floating.contains(&address.ip()),
         guard: None,
     };
     node.settings.listen.servers.iter().map(listener).collect()
@@ -118,7 +127,11 @@ impl Listener {
             federation: Arc::clone(&node.federation),
             is_direct: self.status.direct_tls,
         };
-        let socket = match bind(self.status.address, port.key()) {
+        let bound = match self.is_floating {
+            true => bind_floating(self.status.address),
+            false => bind(self.status.address, port.key()),
+        };
+        let socket = match bound {
             Ok(socket) => socket,
             Err(error) => {
                 let error = format!("{error:#}");
@@ -138,10 +151,9 @@ impl Listener {
         };
         let stop = node.stop.child_token();
         self.guard = Some(stop.clone().drop_guard());
-        shared.tasks.spawn(listener::accept(
-            socket,
-            port,
-            proxies,
+        shared.tasks.spawn(floating::accept(
+            &node.settings.listen.floating,
+            (socket, port, proxies),
             shared.clone(),
             stop,
         ));

@@ -230,6 +230,7 @@ impl Host {
             listen: Listen {
                 component: peer,
                 also_at: Vec::new(),
+                floating: Vec::new(),
                 plain: None,
                 servers: Vec::new(),
                 peer,

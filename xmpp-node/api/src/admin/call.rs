@@ -849,6 +849,10 @@ declare::requests! {
     #[cfg(feature = "v0_5")]
     "share_certificate" ShareCertificate {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows this node's floating addresses, and whether its host may hold them. It is cheap enough for a health check.
+    #[cfg(feature = "v0_5")]
+    "show_floating" ShowFloating {} -> Box<crate::status::FloatingStatus>,
+        role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
     /// Shows the ACME settings, and the certificate or the failure of each name.
     "show_acme" ShowAcme {} -> Box<AcmeState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];

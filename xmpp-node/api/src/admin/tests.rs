@@ -293,6 +293,8 @@ fn the_tag_of_every_request_is_its_name() {
         Request::SetAcme(Box::default()),
         #[cfg(feature = "v0_5")]
         Request::ShareCertificate {},
+        #[cfg(feature = "v0_5")]
+        Request::ShowFloating {},
         Request::ShowAcme {},
         #[cfg(feature = "v0_5")]
         Request::ReadEvents {

@@ -165,6 +165,8 @@ impl Config {
             "xmpp.also_at",
             many.then_some("must not list more than 16 addresses"),
         );
+        #[cfg(feature = "v0_5")]
+        note("xmpp.floating_addresses", self.floating_fault().as_deref());
         let crowded = self.cluster.seeds.len() > MAX_SEEDS;
         note(
             "cluster.seeds",
@@ -277,6 +279,12 @@ impl Config {
             let there = served.map(SocketAddr::port);
             listeners
                 .extend(there.map(|port| ("xmpp.also_at", Some(SocketAddr::new(*address, port)))));
+        }
+        #[cfg(feature = "v0_5")]
+        for own in clients.iter().flatten().chain([&self.component.listen]) {
+            let added = super::floating_listeners(&self.xmpp.floating_addresses, *own);
+            let added = added.take(MAX_ADDRESSES);
+            listeners.extend(added.map(|it| ("xmpp.floating_addresses", Some(it))));
         }
         listeners.extend(further);
         for (at, (key, address)) in listeners.iter().enumerate() {
@@ -420,7 +428,7 @@ pub(super) use ranges;
 const MAX_NAME_BYTES: usize = 63;
 
 /// Maximum number of additional addresses; sufficient for all interfaces of a server.
-const MAX_ADDRESSES: usize = 16;
+pub(super) const MAX_ADDRESSES: usize = 16;
 
 /// Maximum number of seeds; a longer list indicates a mistake.
 const MAX_SEEDS: usize = 16;

@@ -30,6 +30,10 @@ pub struct Health {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<super::BackupResults>,
+    /// The member's floating addresses, if it has any.
+    #[cfg(feature = "v0_5")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub floating: Option<super::FloatingStatus>,
     /// The memory that is available to the member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
@@ -70,6 +74,8 @@ impl NodeStatus {
             last_backup: None,
             #[cfg(feature = "v0_5")]
             backups: self.backups,
+            #[cfg(feature = "v0_5")]
+            floating: self.floating.clone(),
             memory_bytes: self.size.and_then(|it| it.memory_bytes),
         }
     }

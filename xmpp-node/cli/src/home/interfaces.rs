@@ -66,7 +66,8 @@ pub(crate) fn outward() -> Result<Vec<String>, Failure> {
     Ok(names)
 }
 
-fn system() -> Result<Vec<if_addrs::Interface>, Failure> {
+/// Each address of the system's interfaces.
+pub(crate) fn system() -> Result<Vec<if_addrs::Interface>, Failure> {
     if_addrs::get_if_addrs()
         .map_err(|error| Failure::Local(format!("cannot list the system's interfaces: {error}")))
 }

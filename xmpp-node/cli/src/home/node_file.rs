@@ -112,9 +112,13 @@ impl NodeFile {
 
     /// Writes the file.
     pub(crate) fn save(&self) -> Result<(), Failure> {
-        let text = self.document.to_string();
-        // An incomplete configuration is not checked yet.
-        if let Ok(config) = toml::from_str::<Config>(&text)
+        self.check()?;
+        self.home.write(NAME, &self.document.to_string())
+    }
+
+    /// Refuses an invalid configuration. An incomplete one is not checked yet.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        if let Ok(config) = toml::from_str::<Config>(&self.document.to_string())
             && let Some(fault) = config.faults().first()
         {
             return Err(Failure::Usage(format!(
@@ -122,7 +126,7 @@ impl NodeFile {
                 self.home.path(NAME).display()
             )));
         }
-        self.home.write(NAME, &text)
+        Ok(())
     }
 }
 

@@ -62,6 +62,11 @@ impl Unit {
         user.is_some() && user == owner.ok()
     }
 
+    /// The user who runs the node, unless that is root.
+    pub(crate) fn user(&self) -> Option<String> {
+        self.shown("User").filter(|it| !it.is_empty())
+    }
+
     /// Whether systemd runs the unit or tries to.
     pub(crate) fn is_active(&self) -> bool {
         let state = self.shown("ActiveState");

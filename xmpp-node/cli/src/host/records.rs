@@ -2,6 +2,9 @@
 //!
 //! A node knows all of its own ports, but only one of each other member. So it takes the others to differ from its own by as much
 //! as that one, as they do with `--port-offset`.
+//!
+//! Floating addresses get the preferred SRV records. The members keep theirs, because the host of a crashed node refuses connections for
+//! up to a second before the address moves, and ejabberd would then bounce stanzas for minutes.
 
 mod acme;
 
@@ -38,6 +41,8 @@ struct Member<'a> {
     host: &'a str,
     /// How much higher its ports are.
     offset: i32,
+    /// Whether this is a floating address, which stands for whichever member holds it.
+    floats: bool,
 }
 
 /// Runs `xmpp cluster dns`.
@@ -79,7 +84,8 @@ impl Records {
             browsers: browsers.and_then(|(host, at)| (Some(at) == websocket).then_some(host)),
         };
         let own = serves.client.unwrap_or(serves.component).port();
-        let members = members(&status, own);
+        let floating = floating_hosts(&status);
+        let members = members(&status, own, &floating);
         let domains = [&[served.domain], &served.further[..]].concat();
         let mut all =
             Self::new(&served, &members).with_acme(status.acme.as_ref(), &domains, &members);
@@ -98,7 +104,8 @@ impl Records {
             services: Vec::new(),
             browsers: None,
         };
-        let members = members(status, 0);
+        let floating = floating_hosts(status);
+        let members = members(status, 0, &floating);
         let mut all = Self::new(&served, &members);
         all.add_servers(served.domain, &members, state);
         all
@@ -106,16 +113,26 @@ impl Records {
 
     /// Adds the SRV records for remote servers. Each member has reported its own ports for them.
     fn add_servers(&mut self, domain: &str, members: &[Member<'_>], state: &FederationState) {
+        let is_floating = |ip| {
+            members
+                .iter()
+                .any(|it| it.floats && it.host.parse() == Ok(ip))
+        };
         let mut lines = Vec::new();
         for member in members {
-            let reported = state.members.iter().find(|it| it.name == member.name);
+            let reported = state.members.iter().find(|it| match member.floats {
+                true => it.status.is_some(),
+                false => it.name == member.name,
+            });
             let Some(status) = reported.and_then(|it| it.status.as_ref()) else {
                 self.records.push(format!("; the records of {} for remote servers are missing, because it has not reported its ports", member.name));
                 continue;
             };
             for port in &status.ports {
-                lines.extend(member.other_family(domain, port.address.ip()));
-                let priority = FederationPort::srv_priority(port.direct_tls);
+                if !member.floats && !is_floating(port.address.ip()) {
+                    lines.extend(member.other_family(domain, port.address.ip()));
+                }
+                let priority = member.priority(FederationPort::srv_priority(port.direct_tls));
                 let (number, target) = (port.address.port(), member.target(domain));
                 let data = format!("{priority} 50 {number} {target}.");
                 let owners = status
@@ -157,13 +174,16 @@ impl Records {
         for (name, (service, port)) in first.chain(further) {
             records.extend(members.iter().map(|it| {
                 let port = i32::from(*port) + it.offset;
-                let data = format!("10 50 {port} {}.", it.target(domain));
+                let data = format!("{} 50 {port} {}.", it.priority(10), it.target(domain));
                 line(&format!("{service}._tcp.{name}"), "SRV", &data)
             }));
         }
+        // All floating addresses have one name.
+        records.dedup();
+
         if let Some(name) = &served.browsers {
             // A URL has one port, so members with another one are left out.
-            for member in members.iter().filter(|it| it.offset == 0) {
+            for member in for_browsers(members).filter(|it| it.offset == 0) {
                 let unknown =
                     || format!("; {name}. also needs an address record for {}", member.host);
                 let record = address(name, member).unwrap_or_else(unknown);
@@ -186,6 +206,11 @@ impl Records {
 }
 
 impl Member<'_> {
+    /// The priority of its SRV record for a service whose members have the `usual` one.
+    const fn priority(&self, usual: u16) -> u16 {
+        if self.floats { usual - 5 } else { usual }
+    }
+
     /// The record for an address at which it listens, if it advertises an address of the other IP version.
     fn other_family(&self, domain: &str, ip: IpAddr) -> Option<String> {
         let kind = match (self.host.parse().ok()?, ip) {
@@ -213,8 +238,20 @@ fn line(domain: &str, name: &str, kind: &str, data: &str) -> String {
     format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
 }
 
-/// All members by their names. `own` is the port of this node that corresponds to `served_port` of the others.
-fn members(status: &NodeStatus, own: u16) -> Vec<Member<'_>> {
+/// Where a name without SRV records should lead. Browsers would wait for a silent member, so floating addresses replace the members.
+fn for_browsers<'a>(members: &'a [Member<'a>]) -> impl Iterator<Item = &'a Member<'a>> {
+    let has_floating = members.iter().any(|it| it.floats);
+    members.iter().filter(move |it| it.floats == has_floating)
+}
+
+fn floating_hosts(status: &NodeStatus) -> Vec<String> {
+    let addresses = status.floating_addresses();
+    addresses.iter().map(ToString::to_string).collect()
+}
+
+/// The `floating` addresses, and all members by their names. `own` is the port of this node that corresponds to `served_port` of the
+/// others.
+fn members<'a>(status: &'a NodeStatus, own: u16, floating: &'a [String]) -> Vec<Member<'a>> {
     let others = status.peers.iter().map(|peer| {
         let peer_ports = (peer.address.port(), status.address.port());
         let (theirs, ours) = peer.served_port.map_or(peer_ports, |port| (port, own));
@@ -222,15 +259,23 @@ fn members(status: &NodeStatus, own: u16) -> Vec<Member<'_>> {
             name: &peer.name,
             host: peer.address.host(),
             offset: i32::from(theirs) - i32::from(ours),
+            floats: false,
         }
     });
     let itself = Member {
         name: &status.name,
         host: status.address.host(),
         offset: 0,
+        floats: false,
     };
-    let mut all: Vec<_> = others.chain([itself]).collect();
-    all.sort_by_key(|it| it.name);
+    let floating = floating.iter().map(|host| Member {
+        name: FLOATING,
+        host,
+        offset: 0,
+        floats: true,
+    });
+    let mut all: Vec<_> = floating.chain(others).chain([itself]).collect();
+    all.sort_by_key(|it| (!it.floats, it.name));
     all
 }
 
@@ -242,6 +287,8 @@ pub(super) fn https_host(url: &str) -> Option<(String, u16)> {
     is_name.then(|| (address.host().to_lowercase(), address.port()))
 }
 
+/// The first label of the name of the floating addresses.
+const FLOATING: &str = "floating";
 /// Seconds; short enough that a replaced host is found on the same day.
 const TTL: u32 = 3_600;
 
@@ -294,13 +341,52 @@ mod tests {
                 ),
             ),
         ] {
-            let lines = Records::new(&served, &[Member { name, host, offset }]).records;
+            let lines = Records::new(
+                &served,
+                &[Member {
+                    name,
+                    host,
+                    offset,
+                    floats: false,
+                }],
+            )
+            .records;
             let found = lines.join("|").replace(" 3600 IN", "");
             assert_eq!(
                 found.split_whitespace().collect::<Vec<_>>().join(" "),
                 expected
             );
         }
+    }
+
+    #[test]
+    fn floating_addresses_are_preferred_and_replace_the_members_for_browsers() {
+        let served = Served {
+            domain: "a.test",
+            further: Vec::new(),
+            services: vec![("_xmpp-client", 5222)],
+            browsers: Some("chat.a.test".to_owned()),
+        };
+        let members = [
+            (FLOATING, "192.0.2.100"),
+            (FLOATING, "2001:db8::100"),
+            ("one", "192.0.2.1"),
+        ];
+        let members = members.map(|(name, host)| Member {
+            name,
+            host,
+            offset: 0,
+            floats: name == FLOATING,
+        });
+
+        let found = Records::new(&served, &members).records.join("|");
+        let found = found.replace(" 3600 IN", "");
+        assert_eq!(
+            found.split_whitespace().collect::<Vec<_>>().join(" "),
+            "floating.a.test. A 192.0.2.100|floating.a.test. AAAA 2001:db8::100|one.a.test. A 192.0.2.1|\
+             _xmpp-client._tcp.a.test. SRV 5 50 5222 floating.a.test.|_xmpp-client._tcp.a.test. SRV 10 50 5222 one.a.test.|\
+             chat.a.test. A 192.0.2.100|chat.a.test. AAAA 2001:db8::100"
+        );
     }
 
     #[test]
@@ -317,6 +403,7 @@ mod tests {
                 name: "one",
                 host,
                 offset: 0,
+                floats: false,
             };
             let record = member.other_family("a.test", listening.parse().expect("an address"));
             let data = record.as_deref().and_then(|it| it.split(" IN ").nth(1));
@@ -336,6 +423,7 @@ mod tests {
             name: "one",
             host: "192.0.2.1",
             offset: 0,
+            floats: false,
         };
         let records = Records::new(&served, &[member]).records;
         let further = records

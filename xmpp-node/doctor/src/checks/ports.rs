@@ -30,6 +30,12 @@ fn explained(facts: &Facts, port: &Port) -> bool {
 fn opened(facts: &Facts, port: &Port) -> Fix {
     let at = port.address;
     let (ip, number) = (at.ip(), at.port());
+    if super::floating::addresses(facts).contains(&ip) {
+        return Fix::new(format!(
+            "check that keepalived has assigned {ip} to a member, and open TCP port {number} to it in firewalls"
+        ));
+    }
+
     let runs = facts
         .statuses()
         .any(|status| port.of.contains(&status.name));

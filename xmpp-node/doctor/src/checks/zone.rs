@@ -53,6 +53,10 @@ pub(super) fn address(host: &str, addresses: &[std::net::IpAddr]) -> String {
 
 /// The records that a service needs, one for each known node.
 pub(super) fn wanted(facts: &Facts, service: Service) -> Fix {
+    if !super::floating::addresses(facts).is_empty() {
+        return publish("publish the records that `xmpp cluster dns` prints".to_owned());
+    }
+
     let known = targets(facts);
     if !known.is_empty() {
         return leading_to(facts, service, &known);

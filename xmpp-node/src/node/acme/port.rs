@@ -17,10 +17,12 @@ use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use xmpp_core::modules::acme;
+use xmpp_node_api::config::floating_listeners;
 use xmpp_web::server::{self, Plain};
 
 use super::check;
 use crate::node::Node;
+use crate::ports::floating;
 use crate::runtime::lock;
 
 const CONNECTIONS: usize = 64;
@@ -62,12 +64,20 @@ pub(super) async fn serve(node: Arc<Node>, port: u16) {
     addresses.extend(&listen.also_at);
     let mut all = Vec::new();
     for address in addresses {
-        all.push(serve_at(Arc::clone(&node), SocketAddr::new(address, port)));
+        let address = SocketAddr::new(address, port);
+        all.push(serve_at(Arc::clone(&node), address, bind));
+    }
+    for address in floating_listeners(&listen.floating, SocketAddr::new(first.ip(), port)) {
+        all.push(serve_at(Arc::clone(&node), address, bind_floating));
     }
     join_all(all).await;
 }
 
-async fn serve_at(node: Arc<Node>, address: SocketAddr) {
+async fn serve_at(
+    node: Arc<Node>,
+    address: SocketAddr,
+    bind: fn(SocketAddr) -> io::Result<TcpListener>,
+) {
     let listener = loop {
         let error = match server::listen(address, bind) {
             Ok(listener) => break listener,
@@ -103,6 +113,10 @@ fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     let listener = std::net::TcpListener::bind(address)?;
     listener.set_nonblocking(true)?;
     TcpListener::from_std(listener)
+}
+
+fn bind_floating(address: SocketAddr) -> io::Result<TcpListener> {
+    floating::listen(address, CONNECTIONS as u32)
 }
 
 async fn respond(

@@ -20,6 +20,7 @@ impl Node {
             backup_volume: self.capacities.backup_volume(),
             last_backup: self.capacities.last_backup(),
             backups: self.capacities.backups(),
+            floating: self.floating_status(),
             memory_bytes: self.capacities.memory_bytes(),
         }
     }

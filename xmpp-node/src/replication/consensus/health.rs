@@ -154,6 +154,7 @@ fn silent() -> Health {
         backup_volume: None,
         last_backup: None,
         backups: None,
+        floating: None,
         memory_bytes: None,
     }
 }

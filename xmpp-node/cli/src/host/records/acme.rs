@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use xmpp_node_api::admin::AcmeStatus;
 
-use super::{Member, Records, TTL};
+use super::{Member, Records, TTL, for_browsers};
 
 impl Records {
     /// Adds the names that have no address record yet. A domain may belong to a web server, so its records are only suggested.
@@ -34,7 +34,7 @@ impl Records {
                 continue;
             }
             let width = domains.first().map_or(0, |it| it.len()) + "_xmpp-component._tcp..".len();
-            for Member { host, .. } in members {
+            for Member { host, .. } in for_browsers(members) {
                 let record = match host.parse() {
                     Ok(IpAddr::V4(_)) => format!("{owner:width$} {TTL} IN A {host}"),
                     Ok(IpAddr::V6(_)) => format!("{owner:width$} {TTL} IN AAAA {host}"),

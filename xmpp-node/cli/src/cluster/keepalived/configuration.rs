@@ -1,0 +1,159 @@
+//! The text of `keepalived.conf` for one host.
+//!
+//! VRRP uses multicast here, so the file names no other member and stays valid when members come and go. With a list of peers, a host that
+//! is missing from one list would hear no advertisement, and take the address too.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use crate::Failure;
+
+/// The health check.
+pub(super) struct Check {
+    pub(super) program: PathBuf,
+    /// The node directory.
+    pub(super) dir: PathBuf,
+    /// The user who owns that directory, if systemd runs the node.
+    pub(super) user: Option<String>,
+}
+
+/// One floating address.
+pub(super) struct Instance {
+    pub(super) address: IpAddr,
+    pub(super) interface: String,
+    /// The host's own address on that interface.
+    pub(super) own: IpAddr,
+}
+
+pub(super) fn text(check: &Check, instances: &[Instance]) -> Result<String, Failure> {
+    let (program, dir) = (word(&check.program)?, word(&check.dir)?);
+    let user = check.user.as_deref().unwrap_or("root");
+    let addresses: Vec<String> = instances.iter().map(|it| it.address.to_string()).collect();
+    let addresses = addresses.join(" ");
+    let instances: String = instances.iter().map(Instance::text).collect();
+
+    Ok(format!(
+        r#"# keepalived (2.0 or newer) keeps each floating address on one host whose XMPP node serves connections.
+# `xmpp cluster keepalived` prints this file. It is different on each host.
+global_defs {{
+    vrrp_version 3
+    # On a busy host, late advertisements would move the address.
+    vrrp_priority -20
+    enable_script_security
+}}
+
+# One failure is enough, because the check keeps passing during an election.
+vrrp_script xmpp_node {{
+    script "{program} --node {dir} cluster keepalived --check {addresses}"
+    user {user}
+    interval 1
+    timeout 3
+    fall 1
+    rise 1
+    init_fail
+}}
+{instances}"#
+    ))
+}
+
+impl Instance {
+    fn text(&self) -> String {
+        let Self {
+            address, interface, ..
+        } = self;
+        let name = address.to_string().replace(['.', ':'], "_");
+        let (router_id, priority) = (self.router_id(), self.priority());
+        format!(
+            r"
+vrrp_instance xmpp_{name} {{
+    interface {interface}
+    # The same on all members. Change it if other VRRP routers in this network use that number.
+    virtual_router_id {router_id}
+    priority {priority}
+    advert_int 0.5
+    # Moving the address resets its connections, so a host that returns does not take it back.
+    state BACKUP
+    nopreempt
+    virtual_ipaddress {{
+        {address}
+    }}
+    track_script {{
+        xmpp_node
+    }}
+}}
+"
+        )
+    }
+
+    /// 1 to 255. Neighbouring addresses get different numbers.
+    fn router_id(&self) -> u128 {
+        match number(self.address) & 0xff {
+            0 => 255,
+            last => last,
+        }
+    }
+
+    /// 105 to 254. The priority decides who takes over first, so those of neighbouring hosts are far apart. Their order depends on the
+    /// floating address, which spreads several of them over the hosts.
+    fn priority(&self) -> u128 {
+        let position = number(self.own) % 150 + number(self.address) % 150;
+        105 + position * 53 % 150
+    }
+}
+
+fn number(address: IpAddr) -> u128 {
+    match address {
+        IpAddr::V4(address) => address.to_bits().into(),
+        IpAddr::V6(address) => address.to_bits(),
+    }
+}
+
+/// A path as one word of a command. keepalived splits words and expands variables by its own rules.
+fn word(path: &Path) -> Result<&str, Failure> {
+    let is_plain = |it: char| it.is_alphanumeric() || "/._-+@".contains(it);
+    let text = path.to_str().filter(|it| it.chars().all(is_plain));
+    text.ok_or_else(|| {
+        Failure::refused(
+            format!("keepalived cannot use the path {}", path.display()),
+            "use a path of letters, digits and `/._-+@`, such as a symbolic link",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    fn instance(own: [u8; 4], address: [u8; 4]) -> Instance {
+        Instance {
+            address: address.into(),
+            interface: "eth0".to_owned(),
+            own: own.into(),
+        }
+    }
+
+    #[test]
+    fn hosts_of_one_network_have_different_priorities_and_one_router_id() {
+        let all = (1..=150).map(|last| instance([192, 0, 2, last], [192, 0, 2, 200]));
+        let (priorities, ids): (BTreeSet<_>, BTreeSet<_>) =
+            all.map(|it| (it.priority(), it.router_id())).unzip();
+
+        assert_eq!(priorities, (105..=254).collect());
+        assert_eq!(ids, [200].into());
+        assert_eq!(instance([10, 0, 0, 1], [10, 0, 1, 0]).router_id(), 255);
+    }
+
+    #[test]
+    fn a_path_that_keepalived_would_split_is_refused() {
+        for (dir, is_accepted) in [("/var/lib/xmpp", true), ("/a b", false), ("/a\"$X", false)] {
+            let check = Check {
+                program: "/usr/bin/xmpp".into(),
+                dir: dir.into(),
+                user: None,
+            };
+            assert_eq!(text(&check, &[]).is_ok(), is_accepted, "{dir}");
+        }
+    }
+}

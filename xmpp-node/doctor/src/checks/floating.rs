@@ -1,0 +1,177 @@
+//! Checks the floating addresses, and mentions a cluster on hosts that has nothing in their place.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use xmpp_node_api::status::NodeStatus;
+
+use crate::code::Code;
+use crate::facts::{Facts, Found, Host, Lookup};
+use crate::finding::{Finding, Severity};
+use crate::fix::Fix;
+use crate::observe::targets;
+
+pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
+    let member = facts.statuses().find(|it| it.cluster_id.is_some());
+    let Some(status) = member.filter(|_| !facts.is_pod_view) else {
+        return Vec::new();
+    };
+
+    let floating = status.floating_addresses();
+    if floating.is_empty() {
+        return missing(facts, status).into_iter().collect();
+    }
+
+    let each = floating
+        .iter()
+        .flat_map(|it| [incomplete(status, *it), holders(status, *it)]);
+    each.chain([unpublished(facts, &floating)])
+        .flatten()
+        .collect()
+}
+
+/// The floating addresses that any node reports.
+pub(super) fn addresses(facts: &Facts) -> Vec<IpAddr> {
+    let statuses = facts.statuses();
+    statuses.flat_map(NodeStatus::floating_addresses).collect()
+}
+
+/// Nodes in pods have no floating addresses, whatever their findings are shown for.
+fn on_hosts(step: impl Into<String>) -> Fix {
+    Fix::either(
+        step,
+        "remove xmpp.floating_addresses, and use the Services of spec.expose of XmppCluster <cluster>",
+    )
+}
+
+fn missing(facts: &Facts, status: &NodeStatus) -> Option<Finding> {
+    // With fewer than three members, nothing could take over. Members on loopback share one host.
+    let host = status.address.host();
+    let is_local = host == "localhost" || host.parse().is_ok_and(|it: IpAddr| it.is_loopback());
+    let is_pod = host.contains(".svc");
+    if status.peers.len() < 2 || is_local || is_pod || facts.statuses().any(|it| it.has_proxies) {
+        return None;
+    }
+
+    let what = "the cluster has neither a floating address nor a proxy, so clients and remote servers can wait for minutes \
+                if a host loses power";
+    let fix = Fix::either(
+        "set up a floating address with `xmpp cluster keepalived ADDRESS` on each member; where VRRP is not available, use a \
+         load balancer that resets the connections to a failed host",
+        "set spec.expose of XmppCluster <cluster>",
+    );
+    let finding = Finding::new(Code::FloatingMissing, Severity::Notice, "cluster", what);
+    let evidence =
+        "no member has xmpp.floating_addresses, and none that was asked lists trusted proxies";
+    Some(finding.seen(evidence).mended_by(fix))
+}
+
+fn object(address: IpAddr) -> String {
+    format!("floating address {address}")
+}
+
+fn incomplete(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
+    let lacking: Vec<&str> = status
+        .floating_members()
+        .filter(|(_, it)| !it.is_some_and(|it| it.addresses.contains(&address)))
+        .map(|(name, _)| name)
+        .collect();
+    if lacking.is_empty() {
+        return None;
+    }
+
+    let names = lacking.join(", ");
+    let what = format!("{address} cannot move to {names}");
+    let finding = Finding::new(
+        Code::FloatingIncomplete,
+        Severity::Warning,
+        object(address),
+        what,
+    );
+    let all: Vec<String> = status
+        .floating_addresses()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    let fix = format!(
+        "on {names}, write the output of `xmpp cluster keepalived {}` to /etc/keepalived/keepalived.conf, then restart the node \
+         and keepalived",
+        all.join(" ")
+    );
+    let evidence =
+        format!("the running configuration of {names} lacks it in xmpp.floating_addresses");
+    Some(finding.seen(evidence).mended_by(on_hosts(fix)))
+}
+
+fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
+    let names = status.holders(address);
+    let (code, what, fix) = match names.len() {
+        // A member that does not report may hold it.
+        0 if status.floating_members().count() <= status.peers.len() => return None,
+        0 => (
+            Code::FloatingUnheld,
+            format!("no member holds {address}, so it is unreachable"),
+            "on each member, run `systemctl status keepalived` and `xmpp cluster keepalived --check`",
+        ),
+        1 => return None,
+        _ => (
+            Code::FloatingConflict,
+            format!(
+                "{} hold {address} at the same time, so connections to it break",
+                names.join(" and ")
+            ),
+            "allow VRRP (IP protocol 112, to 224.0.0.18 or ff02::12) between the hosts, and check that all have the same \
+             virtual_router_id and that none has the address in its permanent network configuration",
+        ),
+    };
+
+    let finding = Finding::new(code, Severity::Fault, object(address), what);
+    let evidence = format!(
+        "according to {}; the other members report every few seconds",
+        status.name
+    );
+    Some(finding.seen(evidence).mended_by(on_hosts(fix)))
+}
+
+/// Finds SRV records that lead first to the members themselves. Behind NAT, the records have neither kind of address.
+fn unpublished(facts: &Facts, floating: &[IpAddr]) -> Option<Finding> {
+    let members: Vec<IpAddr> = targets(facts).iter().filter_map(|it| it.ip).collect();
+    let resolved = facts.resolvers.iter().map(|it| (&it.services, &it.hosts));
+    let resolved = resolved.chain([(&facts.federation.services, &facts.federation.hosts)]);
+    let owners: BTreeSet<&str> = resolved
+        .flat_map(|(lookups, hosts)| lookups.iter().map(move |it| (it, hosts)))
+        .filter(|(lookup, hosts)| prefers(lookup, hosts, &members))
+        .map(|(lookup, _)| lookup.owner.as_str())
+        .collect();
+    if owners.is_empty() {
+        return None;
+    }
+
+    let what = "DNS directs peers to the members' own addresses first, so they do not use the floating address";
+    let finding = Finding::new(
+        Code::FloatingUnpublished,
+        Severity::Warning,
+        object(*floating.first()?),
+        what,
+    );
+    let evidence = owners.iter().map(|it| format!("{it} prefers a member"));
+    let fix = on_hosts("publish the records that `xmpp cluster dns` prints");
+    Some(finding.all_seen(evidence).mended_by(fix))
+}
+
+/// Whether a record with the best priority leads to one of these addresses.
+fn prefers(lookup: &Lookup, hosts: &[Host], addresses: &[IpAddr]) -> bool {
+    let Found::Some(records) = &lookup.found else {
+        return false;
+    };
+
+    let best = records.iter().map(|it| it.priority).min();
+    let is_preferred = |host: &&Host| {
+        records
+            .iter()
+            .any(|it| Some(it.priority) == best && it.target == host.name)
+    };
+    hosts.iter().filter(is_preferred).any(|host| {
+        matches!(&host.addresses, Found::Some(all) if all.iter().any(|it| addresses.contains(it)))
+    })
+}

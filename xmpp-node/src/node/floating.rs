@@ -1,0 +1,69 @@
+//! Decides whether this host may hold the floating addresses. keepalived asks once per second, and moves them if it may not.
+//!
+//! Moving an address resets all connections to it, and loses what is under way on them. So the addresses stay during an election, and
+//! leave only after the node has closed its streams. [`crate::ports::floating`] has the listeners.
+
+use std::net::IpAddr;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+use xmpp_node_api::status::FloatingStatus;
+
+use super::Node;
+use crate::connection::Welcome;
+
+/// How long a stopping node waits for keepalived, which needs about a second.
+const RELEASE: Duration = Duration::from_secs(3);
+const RELEASE_POLL: Duration = Duration::from_millis(50);
+
+impl Node {
+    /// `None` if the node has no floating address.
+    pub(crate) fn floating_status(&self) -> Option<FloatingStatus> {
+        let addresses = &self.settings.listen.floating;
+        (!addresses.is_empty()).then(|| FloatingStatus {
+            addresses: addresses.clone(),
+            held: held(addresses),
+            may_hold: self.may_hold_addresses(),
+        })
+    }
+
+    fn may_hold_addresses(&self) -> bool {
+        if self.readiness().is_ok() {
+            self.was_ready.store(true, Ordering::Relaxed);
+        }
+
+        let welcome = *self.streams.welcome.borrow();
+        let is_serving = match welcome {
+            Welcome::Open => true,
+            // Without a quorum, nothing that the streams still read could be accepted.
+            Welcome::Shut => self.open_streams() > 0 && self.streams.contact.is_open(),
+        };
+        is_serving && self.was_ready.load(Ordering::Relaxed)
+    }
+
+    /// Waits until the host has given the addresses up. Once the process has ended, the kernel would refuse connections to them.
+    pub(super) async fn await_address_release(&self) {
+        let addresses = &self.settings.listen.floating;
+        if addresses.is_empty() {
+            return;
+        }
+
+        let released = async {
+            while !held(addresses).is_empty() {
+                sleep(RELEASE_POLL).await;
+            }
+        };
+        if timeout(RELEASE, released).await.is_err() {
+            warn!("the node stops, but its host still holds a floating address; check keepalived");
+        }
+    }
+}
+
+/// Those of the addresses that an interface of this host has.
+fn held(addresses: &[IpAddr]) -> Vec<IpAddr> {
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    let is_held = |address: &IpAddr| interfaces.iter().any(|it| it.ip() == *address);
+    addresses.iter().copied().filter(is_held).collect()
+}

@@ -1,0 +1,81 @@
+//! Listeners on floating addresses, which keepalived assigns to one member's host at a time.
+//!
+//! They are open all the time, so a host serves an address from the moment at which it gets it. While the node serves no streams, they
+//! ignore new connections. The peer's kernel repeats its attempt after a second, and then reaches the next holder. A peer that was
+//! refused would turn to the fixed address of a member, and keep waiting there if that host lost power.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+
+use socket2::{SockFilter, SockRef, Socket};
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use super::Shared;
+use super::listener::{self, Port};
+use super::proxies::Proxies;
+use crate::connection::Welcome;
+
+/// The BPF program `ret #0`, which discards every packet.
+const DISCARD: [SockFilter; 1] = [SockFilter::new(0x06, 0, 0, 0)];
+
+/// Opens a listener on an address that the host need not have yet.
+pub(crate) fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
+    let socket = match address {
+        SocketAddr::V4(_) => TcpSocket::new_v4()?,
+        SocketAddr::V6(_) => TcpSocket::new_v6()?,
+    };
+    match address {
+        SocketAddr::V4(_) => SockRef::from(&socket).set_freebind_v4(true)?,
+        SocketAddr::V6(_) => SockRef::from(&socket).set_freebind_v6(true)?,
+    }
+
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(backlog)
+}
+
+/// Like [`listener::accept`], for a listener that may be on one of the `floating` addresses.
+pub(crate) fn accept(
+    floating: &[IpAddr],
+    (socket, port, proxies): (TcpListener, Port, Proxies),
+    shared: Shared,
+    stop: CancellationToken,
+) -> impl Future<Output = ()> + use<> {
+    let floats = socket
+        .local_addr()
+        .is_ok_and(|it| floating.contains(&it.ip()));
+    let handle = floats.then(|| SockRef::from(&socket).try_clone());
+    let welcome = shared.context.welcome.subscribe();
+
+    let deferring = async move {
+        if let Some(handle) = handle
+            && let Err(error) = async { defer_while_shut(&handle?, welcome).await }.await
+        {
+            warn!(%error, "cannot defer connections to a floating address");
+        }
+        std::future::pending().await
+    };
+    async move {
+        tokio::select! {
+            () = listener::accept(socket, port, proxies, shared, stop) => {}
+            () = deferring => {}
+        }
+    }
+}
+
+async fn defer_while_shut(
+    socket: &Socket,
+    mut welcome: watch::Receiver<Welcome>,
+) -> io::Result<()> {
+    while welcome.wait_for(|it| *it == Welcome::Shut).await.is_ok() {
+        socket.attach_filter(&DISCARD)?;
+        if welcome.wait_for(|it| *it == Welcome::Open).await.is_err() {
+            break;
+        }
+        socket.detach_filter()?;
+    }
+    Ok(())
+}
