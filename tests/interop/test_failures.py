@@ -53,11 +53,11 @@ def talker(world: World, kind: str) -> Talker:
     return PlainClient(site, name, site.hosts)
 
 
-def servers_at(host: Host, address: str) -> int:
-    """The number of other servers that are connected to this address of a host."""
+def servers_at(host: Host, address: str) -> set[str]:
+    """The addresses of the other servers that are connected to this address of a host."""
     ports = " or ".join(f"sport = :{port}" for port in S2S)
     found = host.run("ss", "--tcp", "--no-header", "state", "established", f"( {ports} )", "src", address)
-    return len(found.stdout.splitlines())
+    return {line.split()[-1].rpartition(":")[0] for line in found.stdout.splitlines()}
 
 
 async def gather_servers(world: World) -> Host:
@@ -121,10 +121,13 @@ async def experience(world: World, fault: str) -> dict[str, Outcome]:
     flows = [Flow(f"from {kind}", peer, user) for kind, peer in peers.items()]
     flows += [Flow(f"to {kind}", user, peer) for kind, peer in peers.items()]
 
+    # callbridge and the twin turn to a member's own address after a second, but they also notice a silent host themselves.
+    patient = {world.prosody.host.address, world.ejabberd.host.address}
+
     async with running(user, *peers.values()) as group:
         sending = [group.create_task(flow.run(RATE)) for flow in flows]
         await asyncio.gather(*(flow.reaches(RATE) for flow in flows))
-        assert servers_at(holder, world.floating.address) >= len(SERVERS)
+        assert patient <= servers_at(holder, world.floating.address)
 
         async with FAULTS[fault](world, holder):
             await eventually(lambda: any(world.floating.holds(it) for it in world.ours.hosts if it is not holder), "the address moves")
@@ -136,7 +139,7 @@ async def experience(world: World, fault: str) -> dict[str, Outcome]:
     if fault == "restarted":
         moved = [it.connections[-1] for kind, it in peers.items() if "plain" in kind or "client" in kind]
         assert moved == [world.floating] * 3, "a planned stop sends nobody to the fixed address of a member"
-        assert not any(servers_at(host, host.address) for host in world.ours.hosts)
+        assert patient <= servers_at(world.floating.holder(), world.floating.address)
     return {flow.name: flow.outcome() for flow in flows}
 
 

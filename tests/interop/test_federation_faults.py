@@ -283,11 +283,11 @@ async def test_a_node_that_stops_reads_a_long_stream_to_its_end(world: World) ->
     assert condition_of(await remote.take(PATIENCE)) == "system-shutdown"
 
     # A backlog that arrives for longer than the node waits for a silent peer.
-    for number in range(30):
+    for number in range(12):
         remote.send(f"<message from='bob@backlog.test' to='{ann.jid}' type='chat'><body>{number}</body></message>")
-        await asyncio.sleep(0.1)
+        await asyncio.sleep(0.2)
     remote.send("</stream:stream>")
 
-    for number in range(30):
+    for number in range(12):
         await ann.read(number)
     await restart

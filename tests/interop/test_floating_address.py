@@ -44,6 +44,9 @@ def test_an_address_is_set_up_moves_and_is_removed(ours: Ours) -> None:
     before = (first.directory / "node.toml").read_text()
     assert "own address" in refusal(ours.run("cluster", "keepalived", first.address))
     assert f"the member {others[0].name}" in refusal(ours.run("cluster", "keepalived", others[0].address))
+    assert "no interface lo" in refusal(ours.run("cluster", "keepalived", floating.address, "--interface", "lo"))
+    if ":" not in floating.address:
+        assert "a router" in refusal(ours.run("cluster", "keepalived", ours.internet.hub.address))
     assert "--interface" in refusal(ours.run("cluster", "keepalived", "198.51.100.1"))
     assert "no interface b" in refusal(ours.run("cluster", "keepalived", floating.address, "--interface", "b"))
     assert "no valid floating address" in refusal(ours.run("cluster", "keepalived"))
@@ -54,7 +57,7 @@ def test_an_address_is_set_up_moves_and_is_removed(ours: Ours) -> None:
     assert ours.run("cluster", "keepalived", "--check", floating.address).returncode == 1
     floating.configure(first)
     assert ours.text("cluster", "keepalived") == (first.directory / "keepalived.conf").read_text()
-    says(ours, "floating_incomplete", "floating_unheld", "floating_unpublished")
+    says(ours, "floating_incomplete", "floating_unchecked", "floating_unheld", "floating_unpublished")
 
     for host in others:
         floating.configure(host)
@@ -69,7 +72,18 @@ def test_an_address_is_set_up_moves_and_is_removed(ours: Ours) -> None:
     assert [line.split()[-1] for line in ours.zone() if line.startswith(("chat.", "floating."))] == [floating.address] * 2
     assert ours.internet.listens(floating, CLIENTS) and ours.internet.listens(floating, 5443)
 
-    # An election does not move the address. The loss of the majority does, and its return does not.
+    assert json.loads(ours.run("-o", "json", "doctor").stdout)["looked_at"]["nodes_asked"] == 3
+    assert ours.xmpp("listen", "a", on=holder)["address"] == holder.address
+
+    # After a short outage, the neighbours must learn which of two holders has stayed.
+    with ours.internet.cut([holder]):
+        wait_until(lambda: any(floating.holds(it) for it in ours.hosts if it is not holder), "another host takes over")
+    holder = floating.settle()
+    link = holder.run("ip", "-json", "link", "show", "a").stdout
+    neighbour = ["ip", "neighbour", "show", floating.address]
+    wait_until(lambda: json.loads(link)[0]["address"] in ours.internet.hub.run(*neighbour).stdout, "the holder announces itself", 3)
+
+    # An election does not move the address. The loss of the majority does, but its return does not.
     leader = ours.xmpp("status")["leader"]["name"]
     ours.text("cluster", "transfer-leader", "--to", next(it.name for it in ours.hosts if it.name != leader))
     assert floating.settle() is holder

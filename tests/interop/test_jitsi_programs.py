@@ -71,7 +71,7 @@ async def test_a_videobridge_gets_15_s_after_its_own_crash_and_more_after_that_o
     watchers = [(await program(ours, "focus", room, here))[0] for room in rooms]
     orphaned, answer = await program(ours, "jvb", rooms[1], there)
     crashed, _ = await program(ours, "jvb", rooms[0], here)
-    assert answer.get("max") == "15"
+    assert answer.get("max") == "60", "Smack gives its session up after this time"
 
     ours.kill(there)
     await watchers[0].ping(AUTH)

@@ -170,7 +170,7 @@ async def programs_outlive_a_silent_node(site: Site) -> None:
     stream = await reconnected(site, "jvb")
     await stream.bind("three")
     stream.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>")
-    assert (await stream.next()).get("max") == "15"
+    assert (await stream.next()).get("max") == "60"
     stream.send("</stream:stream>")
 
 

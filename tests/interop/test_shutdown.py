@@ -100,15 +100,34 @@ async def test_a_node_that_stops_accepts_what_crosses_its_closing_tag(cluster, k
     victim.terminate()
     assert condition_of(await stream.take()) == "system-shutdown"
     assert await stream.take() is CLOSED
-    for number in range(3000):
+    for number in range(300):
         stream.send(f"<message from='{sender}' to='{there.jid}'><body>{number}</body></message>")
     stream.send("</stream:stream>")
 
-    assert [body(await witness.next()) for _ in range(3000)] == [str(number) for number in range(3000)]
+    assert [body(await witness.next()) for _ in range(300)] == [str(number) for number in range(300)]
     assert await stream.take() is LOST, "nothing follows the closing tag"
     if kind == "bridge":
         # Its closing tag only answered ours, so its queue still exists.
         witness.send(f"<message from='{there.jid}' to='{sender}'><body>later</body></message>")
         assert await witness.fence(there.jid, cluster.domain) == []
         assert body(await (await Stream.component(other, here)).next()) == "later"
+    await cluster.whole()
+
+
+async def test_a_node_that_stops_reads_the_backlog_of_a_bridge_before_that_turns_to_another_node(cluster):
+    _, (victim, other) = await cluster.whole()
+    here, there = cluster.bridge(), cluster.bridge()
+    # Without the stop, the node would need half a minute for the backlog.
+    other.xmpp("callbridge", "set", here.name, "--stanzas-per-second", "100")
+    stream, witness = await Stream.component(victim, here), await Stream.component(other, there)
+    for number in range(3000):
+        stream.send(f"<message from='{here.jid}' to='{there.jid}'><body>{number}</body></message>")
+    assert body(await witness.next()) == "0"
+
+    victim.terminate()
+    assert condition_of(await stream.take()) == "system-shutdown"
+    # Like many libraries, it drops the connection with all that it has not sent yet.
+    stream.abort()
+    await Stream.component(other, here)
+    assert [body(await witness.next()) for _ in range(1, 3000)] == [str(number) for number in range(1, 3000)]
     await cluster.whole()

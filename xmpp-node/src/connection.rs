@@ -72,7 +72,7 @@ pub(crate) use bound::FREE_BYTES;
 pub(crate) use completion::Completer;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
-pub(crate) use ending::{close, linger_until};
+pub(crate) use ending::{LINGER, close};
 pub(crate) use fan_out::Turn;
 pub use fan_out::Turns;
 pub(crate) use flood::Flood;
@@ -184,6 +184,12 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if std::mem::take(&mut connection.out.has_large_stanza) && connection.takes_turns() {
             Box::pin(connection.bulk_turn()).await;
             continue;
+        }
+        if reading && connection.reads_backlog() {
+            match Box::pin(connection.read_backlog(&mut reader)).await {
+                true => continue,
+                false => break,
+            }
         }
         let writing = if connection.out.is_empty() {
             !flushed
@@ -327,8 +333,8 @@ struct Connection {
     /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so its remaining input is
     /// still read until then.
     drain_by: Option<Instant>,
-    /// Set when the node has closed its side, and still reads; see [`stopping`].
-    lingers_since: Option<Instant>,
+    /// Set while a stopping node reads the stream to its end.
+    stop: Option<stopping::Stop>,
     finished: bool,
     closed_by_peer: bool,
     /// The bridge that has this stream, once the log says so.
@@ -367,7 +373,7 @@ impl Connection {
             negotiate_by: authenticate_by,
             heard_at: now,
             drain_by: None,
-            lingers_since: None,
+            stop: None,
             finished: false,
             closed_by_peer: false,
             registered: None,
@@ -534,7 +540,7 @@ impl Connection {
 
     fn perform(&mut self, action: Action) {
         match action {
-            Action::Write(_) if self.lingers_since.is_some() => {}
+            Action::Write(_) if self.lingers() => {}
             Action::Write(text) => self.out.bytes.extend_from_slice(text.as_bytes()),
             Action::Verify { domain, presented } => self.verify(domain, presented, false),
             Action::Bind {
@@ -554,6 +560,9 @@ impl Connection {
                 self.session = ServedSession::resume(&self.context, &name, generation, session, h);
             }
             Action::Submit { stanza, to, reject } => {
+                if let Some(stop) = &mut self.stop {
+                    stop.heard_stanza();
+                }
                 self.session.push(&self.context, stanza, &to, reject);
             }
             Action::Lookup { user } => self.ask(Question::User(user)),
@@ -612,16 +621,15 @@ impl Connection {
             Action::Finish { closed_by_peer } => {
                 self.finished = true;
                 // A closing tag that only answers ours does not end the session.
-                self.closed_by_peer = closed_by_peer && self.lingers_since.is_none();
+                self.closed_by_peer = closed_by_peer && !self.lingers();
             }
         }
     }
 
     fn tick(&mut self) {
         let now = Instant::now();
-        if let Some(until) = self.lingers_until() {
-            self.finished |= until <= now;
-            return;
+        if self.stop.is_some() {
+            return self.tick_stop(now);
         }
 
         if !self.machine.is_established() && now >= self.negotiate_by {
@@ -655,8 +663,8 @@ impl Connection {
     }
 
     fn deadline(&self) -> Instant {
-        if let Some(until) = self.lingers_until() {
-            return until;
+        if let Some(stop) = &self.stop {
+            return stop.deadline();
         }
 
         let negotiation = (!self.machine.is_established()).then_some(self.negotiate_by);
@@ -681,7 +689,7 @@ impl Connection {
     }
 
     fn ending(&self) -> StreamEnd {
-        let stopped = self.lingers_since.map(|_| StreamCondition::SystemShutdown);
+        let stopped = self.lingers().then_some(StreamCondition::SystemShutdown);
         match (stopped.or_else(|| self.machine.error()), self.finished) {
             (Some(condition), _) => StreamEnd::Error(condition),
             (None, false) => StreamEnd::Lost,

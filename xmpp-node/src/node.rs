@@ -106,8 +106,7 @@ pub struct Node {
     pub(crate) removed: watch::Sender<Option<Removed>>,
     /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
     outdated: AtomicBool,
-    /// Whether a report of its floating addresses has found it ready since its start.
-    was_ready: AtomicBool,
+    floating: floating::Checks,
     pub(crate) site: OnceLock<Site>,
     acme_port_errors: acme::PortErrors,
     pub(crate) waiting_readers: events::Waiting,
@@ -239,7 +238,7 @@ impl Node {
             stop: CancellationToken::new(),
             removed: watch::Sender::new(None),
             outdated: AtomicBool::new(false),
-            was_ready: AtomicBool::new(false),
+            floating: floating::Checks::default(),
             site: OnceLock::new(),
             acme_port_errors: acme::PortErrors::default(),
             waiting_readers: events::Waiting::default(),

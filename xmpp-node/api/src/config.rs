@@ -117,8 +117,8 @@ pub struct Xmpp {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also_at: Vec<IpAddr>,
     /// Up to 16 [floating addresses](../how-to/floating-address.md), which keepalived assigns to one member at a time. The
-    /// node accepts bridges, clients and remote servers on them, on the same ports. Listeners on loopback are left out.
-    /// Default none.
+    /// node accepts bridges, clients and remote servers on them, on the same ports. This includes only the listeners that
+    /// have the IP address of `clients.listen`, or a wildcard. Default none.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub floating_addresses: Vec<IpAddr>,

@@ -47,6 +47,7 @@ codes! {
     ForeignServer = "foreign_server", "DNS points to a server that serves the domain but belongs to another cluster or system.";
     FloatingMissing = "floating_missing", "A cluster on hosts has neither a floating address nor a proxy, so peers keep waiting for a host that has lost power.";
     FloatingIncomplete = "floating_incomplete", "Some members do not listen on a floating address.";
+    FloatingUnchecked = "floating_unchecked", "keepalived does not run on a member with a floating address.";
     FloatingUnheld = "floating_unheld", "No member holds a floating address.";
     FloatingConflict = "floating_conflict", "Several members hold the same floating address.";
     FloatingUnpublished = "floating_unpublished", "The SRV records do not prefer the floating address.";

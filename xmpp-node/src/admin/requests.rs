@@ -217,7 +217,7 @@ impl Node {
             Invite(wanted) => self.invite(*wanted).await?,
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
             SetAcme(wanted) => self.set_acme(*wanted).await?,
-            ShowFloating {} => Box::new(self.floating_status().unwrap_or_default()),
+            ShowFloating {} => Box::new(self.check_floating()),
             ShareCertificate {} => self.share_certificate().await?,
             ReadEvents { application, after, wait_seconds, limit } => {
                 self.read_events((application.as_deref(), caller), after.as_deref(), wait_seconds, limit).await?

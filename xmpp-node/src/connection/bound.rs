@@ -78,8 +78,8 @@ pub(super) struct Bound {
     pub(super) probed: bool,
     pub(super) idle_asked: bool,
     pub(super) ended: bool,
-    /// The node has closed its side of the stream, and only reads the rest.
-    pub(super) lingers: bool,
+    /// The node stops, and only reads the rest of the stream.
+    pub(super) is_stopping: bool,
     /// The peer answers pings again, which it had ceased to do, and that is not proposed yet.
     pub(super) answers_again: bool,
     /// The peer has asked for XEP-0198. Nothing is written until that is decided.
@@ -134,12 +134,14 @@ impl Bound {
         let enabled = self.enabling && session.managed;
         let resume_seconds = match session.detach_seconds {
             0 => u32::try_from(context.server.resume_seconds).unwrap_or(u32::MAX),
+            // Smack does not try to resume after the announced time, so these programs are told the longer one.
+            seconds if self.client_kind == ClientKind::JitsiProgram => seconds,
             seconds => context.detach_times(self.client_kind).detached(seconds),
         };
         drop(router);
         self.rate_limit.set(rates);
-        // A newcomer gets the name as soon as a lingering stream has ended.
-        if self.signal.take_probe() && !self.lingers {
+        // A stopping stream does not defend its name, or the bridge's new stream would be refused.
+        if self.signal.take_probe() && !self.is_stopping {
             self.probed = true;
             self.ask_for_life(context, start, out);
         }

@@ -7,22 +7,15 @@
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use super::Outgoing;
 
 /// How long a peer that closed its stream may take to close the connection, before we do.
 const COURTESY: Duration = Duration::from_secs(1);
 
-/// After the node's closing tag, a stream is read until the peer has been silent for this long.
-const LINGER: Duration = Duration::from_secs(2);
-/// A peer that keeps sending cannot hold a stopping node for longer. `timing.stop_timeout` is 10 s.
-const LONGEST_LINGER: Duration = Duration::from_secs(6);
-
-/// When the node stops reading a stream that it has closed at `closed_at`, unless the peer closes it earlier.
-pub(crate) fn linger_until(closed_at: Instant, heard_at: Instant) -> Instant {
-    (heard_at.max(closed_at) + LINGER).min(closed_at + LONGEST_LINGER)
-}
+/// After the node's closing tag, a stream is read until the peer has sent no stanza for this long.
+pub(crate) const LINGER: Duration = Duration::from_secs(2);
 
 /// Writes the rest, sends `close_notify`, and reads until the peer closes too.
 pub(crate) async fn close<R, W>(

@@ -357,7 +357,7 @@ impl ServedSession {
                     probed: false,
                     idle_asked: false,
                     ended: false,
-                    lingers: false,
+                    is_stopping: false,
                     answers_again: false,
                     enabling: false,
                     client_state: ClientState::default(),
@@ -409,7 +409,7 @@ impl ServedSession {
             // Input waits in the socket until the bind is decided.
             Self::Asked(_) => false,
             // What is not read now is lost, so rate limits no longer apply.
-            Self::Bound(bound) if bound.lingers => {
+            Self::Bound(bound) if bound.is_stopping => {
                 bound.waits_until = None;
                 bound.has_room(context)
             }
@@ -519,7 +519,7 @@ impl ServedSession {
         if let Self::Bound(bound) = self {
             bound.confirmation.heard(start.elapsed());
             bound.idle_asked = false;
-            if std::mem::take(&mut bound.probed) && !bound.lingers {
+            if std::mem::take(&mut bound.probed) && !bound.is_stopping {
                 proposals.propose(&Command::Keep {
                     session: bound.session,
                     stream: bound.stream,

@@ -1,47 +1,120 @@
 //! Ends a stream because its node stops or drains.
 //!
 //! A peer with a resumable session sends its unacknowledged stanzas again, so its stream ends at once. Any other peer takes what it has
-//! written for sent. So the node closes its own side, and *lingers*: it accepts stanzas until the peer closes too (RFC 6120, 4.4), and
-//! writes nothing more.
+//! written for sent, so the node takes two steps:
+//!
+//! 1. It reads the peer's backlog. Once the peer is told, it connects elsewhere, and its new stream takes the session from this one.
+//! 2. It closes its own side, and *lingers*: it accepts stanzas until the peer closes too (RFC 6120, 4.4), and writes nothing more.
+//!
+//! All peers of a floating address wait for the last stream, so a client gets less time than a bridge.
 
-use tokio::time::Instant;
+use std::time::Duration;
+
+use tokio::io::AsyncRead;
+use tokio::time::{Instant, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
 
-use super::Connection;
-use super::ending::linger_until;
 use super::session::ServedSession;
+use super::{Connection, LINGER, receive};
+
+/// The backlog is read when no input arrives for this long.
+const PAUSE: Duration = Duration::from_millis(2);
+/// The time for the backlog of a bridge. With [`LINGER`], it fits into the default `timing.stop_timeout`.
+const BRIDGE_BACKLOG: Duration = Duration::from_secs(6);
+const CLIENT_BACKLOG: Duration = Duration::from_secs(1);
+
+/// How far the stop of a stream has come.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Stop {
+    /// The end of the first step, at the latest.
+    close_by: Instant,
+    /// In the second step, the time of our closing tag or of the last stanza since.
+    heard_at: Option<Instant>,
+}
+
+impl Stop {
+    /// When the present step ends at the latest.
+    pub(super) fn deadline(&self) -> Instant {
+        match self.heard_at {
+            None => self.close_by,
+            Some(heard_at) => heard_at.min(self.close_by) + LINGER,
+        }
+    }
+
+    pub(super) fn heard_stanza(&mut self) {
+        self.heard_at = self.heard_at.map(|_| Instant::now());
+    }
+}
 
 impl Connection {
     /// Begins to end the stream, unless that has happened.
     pub(super) fn stop(&mut self) {
-        if self.finished || self.lingers_since.is_some() {
+        if self.finished || self.stop.is_some() {
             return;
         }
 
-        let error = StreamError::new(StreamCondition::SystemShutdown);
         match &mut self.session {
             // Without a quorum, nothing more would be accepted.
             ServedSession::Bound(bound)
                 if !bound.can_resume() && self.context.contact.is_open() =>
             {
-                // What the peer confirms now is not sent to it again.
-                if bound.confirmation.written() > bound.confirmation.confirmed() && !bound.enabling
-                {
-                    bound.ask_for_life(&self.context, self.start, &mut self.out);
-                }
-
-                bound.lingers = true;
-                self.lingers_since = Some(Instant::now());
-                let end = error.to_xml() + "</stream:stream>";
-                self.out.bytes.extend_from_slice(end.as_bytes());
+                let time = match bound.name.local() {
+                    Some(_) => CLIENT_BACKLOG,
+                    None => BRIDGE_BACKLOG,
+                };
+                bound.is_stopping = true;
+                self.stop = Some(Stop {
+                    close_by: Instant::now() + time,
+                    heard_at: None,
+                });
             }
-            _ => self.close(error),
+            _ => self.close(StreamError::new(StreamCondition::SystemShutdown)),
         }
     }
 
-    /// When a lingering stream ends at the latest.
-    pub(super) fn lingers_until(&self) -> Option<Instant> {
-        self.lingers_since
-            .map(|since| linger_until(since, self.heard_at))
+    pub(super) fn reads_backlog(&self) -> bool {
+        self.stop.is_some() && !self.lingers()
+    }
+
+    /// Whether the node has closed its side, and only reads.
+    pub(super) fn lingers(&self) -> bool {
+        self.stop.is_some_and(|it| it.heard_at.is_some())
+    }
+
+    /// Reads a part of the backlog, or begins to linger if there is none. Returns false if the connection has ended.
+    pub(super) async fn read_backlog(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> bool {
+        match timeout(PAUSE, receive(reader, &mut self.framer)).await {
+            Ok(Ok(0) | Err(_)) => return false,
+            Ok(Ok(_)) => self.heard(),
+            Err(_) => self.linger(),
+        }
+        true
+    }
+
+    /// Ends the step whose time is over.
+    pub(super) fn tick_stop(&mut self, now: Instant) {
+        if self.stop.is_some_and(|it| it.deadline() <= now) {
+            match self.lingers() {
+                true => self.finished = true,
+                false => self.linger(),
+            }
+        }
+    }
+
+    fn linger(&mut self) {
+        let (Some(stop), ServedSession::Bound(bound), false) =
+            (&mut self.stop, &mut self.session, self.finished)
+        else {
+            return;
+        };
+
+        // What the peer confirms now is not sent to it again.
+        if bound.confirmation.written() > bound.confirmation.confirmed() && !bound.enabling {
+            bound.ask_for_life(&self.context, self.start, &mut self.out);
+        }
+
+        stop.heard_at = Some(Instant::now());
+        let end = StreamError::new(StreamCondition::SystemShutdown).to_xml() + "</stream:stream>";
+        self.out.bytes.extend_from_slice(end.as_bytes());
     }
 }

@@ -24,7 +24,7 @@ impl Bound {
     /// Whether anything may be written now.
     pub(super) fn writes(&self, context: &StreamContext) -> bool {
         let condensed = context.applied.last_request() >= self.condensing;
-        !self.ended && !self.lingers && !self.enabling && condensed && context.contact.is_open()
+        !self.ended && !self.is_stopping && !self.enabling && condensed && context.contact.is_open()
     }
 
     /// When a peer that was last heard at this time is asked whether it is alive. It may be a little early, so that thousands of idle

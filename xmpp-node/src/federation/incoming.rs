@@ -44,7 +44,7 @@ pub(crate) use self::senders::Capacity;
 use self::senders::Eviction;
 pub(super) use self::senders::Senders;
 use super::Federation;
-use crate::connection::{self, Outgoing, Welcome};
+use crate::connection::{self, LINGER, Outgoing, Welcome};
 use crate::replication::meter::LARGE_STANZA;
 use crate::runtime::admission::Unauthenticated;
 
@@ -267,7 +267,7 @@ impl Stream {
         self.last_stanza = Some(now);
         match (self.closed_at, self.stops_since) {
             (None, _) => self.ends_at = now + IDLE,
-            (Some(closed_at), Some(_)) => self.ends_at = connection::linger_until(closed_at, now),
+            (Some(_), Some(since)) => self.ends_at = (now + LINGER).min(since + stopping::LONGEST),
             // A peer that is evicted must not keep its place by sending.
             (Some(_), None) => {}
         }
@@ -361,7 +361,7 @@ impl Stream {
     fn close(&mut self, error: Option<StreamError>) {
         if self.closed_at.is_none() {
             let now = Instant::now();
-            (self.closed_at, self.ends_at) = (Some(now), connection::linger_until(now, now));
+            (self.closed_at, self.ends_at) = (Some(now), now + LINGER);
             self.input(Input::Close(error));
         }
     }

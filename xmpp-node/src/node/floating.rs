@@ -4,7 +4,7 @@
 //! leave only after the node has closed its streams. [`crate::ports::floating`] has the listeners.
 
 use std::net::IpAddr;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
@@ -17,8 +17,26 @@ use crate::connection::Welcome;
 /// How long a stopping node waits for keepalived, which needs about a second.
 const RELEASE: Duration = Duration::from_secs(3);
 const RELEASE_POLL: Duration = Duration::from_millis(50);
+/// keepalived counts as stopped after this many seconds without a check.
+const UNCHECKED_SECONDS: u64 = 5;
+
+/// What the node remembers of earlier checks.
+#[derive(Debug, Default)]
+pub(super) struct Checks {
+    /// Whether one of them has found the node ready.
+    was_ready: AtomicBool,
+    /// The node's uptime at the last one, in seconds.
+    last: AtomicU64,
+}
 
 impl Node {
+    /// Answers the health check.
+    pub(crate) fn check_floating(&self) -> FloatingStatus {
+        let uptime = self.started.elapsed().as_secs();
+        self.floating.last.store(uptime, Ordering::Relaxed);
+        self.floating_status().unwrap_or_default()
+    }
+
     /// `None` if the node has no floating address.
     pub(crate) fn floating_status(&self) -> Option<FloatingStatus> {
         let addresses = &self.settings.listen.floating;
@@ -26,12 +44,14 @@ impl Node {
             addresses: addresses.clone(),
             held: held(addresses),
             may_hold: self.may_hold_addresses(),
+            is_checked: self.started.elapsed().as_secs()
+                <= self.floating.last.load(Ordering::Relaxed) + UNCHECKED_SECONDS,
         })
     }
 
     fn may_hold_addresses(&self) -> bool {
         if self.readiness().is_ok() {
-            self.was_ready.store(true, Ordering::Relaxed);
+            self.floating.was_ready.store(true, Ordering::Relaxed);
         }
 
         let welcome = *self.streams.welcome.borrow();
@@ -40,7 +60,7 @@ impl Node {
             // Without a quorum, nothing that the streams still read could be accepted.
             Welcome::Shut => self.open_streams() > 0 && self.streams.contact.is_open(),
         };
-        is_serving && self.was_ready.load(Ordering::Relaxed)
+        is_serving && self.floating.was_ready.load(Ordering::Relaxed)
     }
 
     /// Waits until the host has given the addresses up. Once the process has ended, the kernel would refuse connections to them.

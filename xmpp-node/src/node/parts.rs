@@ -136,7 +136,7 @@ fn open_ports(
                 proxies.clone(),
             ));
         }
-        for address in floating_listeners(&listen.floating, address) {
+        for address in floating_listeners(&listen.floating, settings.main_ip(), address) {
             ports.push((bind_floating(address)?, port.clone(), proxies.clone()));
         }
     }

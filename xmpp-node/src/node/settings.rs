@@ -109,6 +109,12 @@ pub struct Listen {
 }
 
 impl Settings {
+    /// The address at which clients connect.
+    pub(crate) fn main_ip(&self) -> IpAddr {
+        let served = self.clients.listen.or(self.clients.direct_listen);
+        served.unwrap_or(self.listen.component).ip()
+    }
+
     /// Whether any listener trusts a proxy.
     pub(crate) fn has_proxies(&self) -> bool {
         let lists = [

@@ -282,7 +282,8 @@ impl Config {
         }
         #[cfg(feature = "v0_5")]
         for own in clients.iter().flatten().chain([&self.component.listen]) {
-            let added = super::floating_listeners(&self.xmpp.floating_addresses, *own);
+            let added =
+                super::floating_listeners(&self.xmpp.floating_addresses, self.main_ip(), *own);
             let added = added.take(MAX_ADDRESSES);
             listeners.extend(added.map(|it| ("xmpp.floating_addresses", Some(it))));
         }

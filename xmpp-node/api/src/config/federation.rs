@@ -91,7 +91,7 @@ impl File {
             }
             #[cfg(feature = "v0_5")]
             all.extend(
-                super::floating_listeners(&config.xmpp.floating_addresses, address)
+                super::floating_listeners(&config.xmpp.floating_addresses, ip, address)
                     .map(|it| (it, is_direct)),
             );
         }

@@ -5,22 +5,30 @@ use std::net::{IpAddr, SocketAddr};
 use super::Config;
 use super::check::MAX_ADDRESSES;
 
-/// The further listeners that the `floating` addresses add to the listener at `own`.
+/// The further listeners that the `floating` addresses add to the listener at `own`. Clients connect to the address `main`.
 pub fn floating_listeners(
     floating: &[IpAddr],
+    main: IpAddr,
     own: SocketAddr,
 ) -> impl Iterator<Item = SocketAddr> {
     let is_needed = move |address: &&IpAddr| match own.ip() {
         // A wildcard accepts at every address. That of IPv6 includes IPv4.
         ip if ip.is_unspecified() => ip.is_ipv4() && address.is_ipv6(),
-        // A port that is hidden from other hosts stays hidden.
-        ip => !ip.is_loopback() || address.is_loopback(),
+        // A port that is confined to loopback or to another network stays so.
+        ip => ip == main && (!ip.is_loopback() || address.is_loopback()),
     };
     let needed = floating.iter().filter(is_needed);
     needed.map(move |address| SocketAddr::new(*address, own.port()))
 }
 
 impl Config {
+    /// The address of the listeners that also accept on the floating addresses.
+    pub(super) fn main_ip(&self) -> IpAddr {
+        let clients = self.clients.as_ref();
+        let served = clients.and_then(|it| it.listen.or(it.direct_listen));
+        served.unwrap_or(self.component.listen).ip()
+    }
+
     pub(super) fn floating_fault(&self) -> Option<String> {
         let all = &self.xmpp.floating_addresses;
         if all.len() > MAX_ADDRESSES {
@@ -66,8 +74,13 @@ mod tests {
             ("0.0.0.0:5222", "[2001:db8::100]:5222"),
             ("[::]:5222", ""),
             ("127.0.0.1:5280", ""),
+            ("10.0.0.1:5223", ""),
         ] {
-            let found = floating_listeners(&floating, own.parse().expect("an address"));
+            let found = floating_listeners(
+                &floating,
+                [192, 0, 2, 1].into(),
+                own.parse().expect("an address"),
+            );
             let found: Vec<_> = found.map(|it| it.to_string()).collect();
             assert_eq!(found.join(" "), expected, "{own}");
         }

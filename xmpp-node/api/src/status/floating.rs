@@ -17,6 +17,8 @@ pub struct FloatingStatus {
     /// Whether the host may hold them. This is true from the time the node is first ready until it has closed its
     /// streams, and again when it accepts new ones.
     pub may_hold: bool,
+    /// Whether a health check has asked for this status in the last few seconds, as keepalived does while it runs.
+    pub is_checked: bool,
 }
 
 impl NodeStatus {

@@ -99,7 +99,9 @@ impl RestoreCommand {
             match has_own_ca {
                 true => "add the other hosts with `xmpp invite`",
                 false => "run `xmpp cluster join <address>` on the other nodes",
-            },
+            }
+            .to_owned()
+                + ". node.toml is not in the backup, so repeat `xmpp cluster keepalived` and `xmpp jitsi listen` if you used them",
             "wait until the operator has added the other members",
         );
         let (client, database) = (target.client()?, self.database()?);

@@ -14,7 +14,7 @@ use xmpp_node_client::progress::say;
 use self::configuration::{Check, Instance};
 use crate::home::node_file::NodeFile;
 use crate::home::systemd::Unit;
-use crate::home::{Home, interfaces, local};
+use crate::home::{Home, interfaces, local, process};
 use crate::setup::success;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
@@ -70,6 +70,7 @@ impl KeepalivedArguments {
         file.set(SECTION, KEY, list);
         file.check()?;
         refuse_addresses_of_members(client, &addresses).await?;
+        refuse_routers(&addresses)?;
 
         let interfaces = interfaces::system()?;
         let instances = addresses
@@ -80,7 +81,7 @@ impl KeepalivedArguments {
         file.save()?;
 
         let running = client.request(call::ShowFloating {}).await;
-        if running.is_ok_and(|it| it.addresses != addresses) {
+        if process::holder(home)?.is_some() && !running.is_ok_and(|it| it.addresses == addresses) {
             say(format_args!(
                 "Note: restart the node with `xmpp disable` and `xmpp enable`, so that it listens on the new addresses\n"
             ));
@@ -148,6 +149,23 @@ async fn refuse_addresses_of_members(
     Ok(())
 }
 
+/// Taking a router's address would cut the whole network off.
+fn refuse_routers(addresses: &[IpAddr]) -> Result<(), Failure> {
+    let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
+    let mut gateways = routes.lines().filter_map(|line| {
+        let hexadecimal = line.split_whitespace().nth(2)?;
+        let bits = u32::from_str_radix(hexadecimal, 16).ok()?;
+        Some(IpAddr::from(bits.to_ne_bytes()))
+    });
+
+    match gateways.find(|it| addresses.contains(it)) {
+        Some(router) => Err(Failure::Usage(format!(
+            "{router} is the address of a router; choose one that no host uses"
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Finds the interface for a floating address. This host may already hold any of `all` floating addresses.
 fn instance(
     address: IpAddr,
@@ -155,18 +173,18 @@ fn instance(
     interfaces: &[Interface],
     all: &[IpAddr],
 ) -> Result<Instance, Failure> {
-    let mut candidates = interfaces
-        .iter()
-        .filter(|it| it.ip().is_ipv4() == address.is_ipv4() && !all.contains(&it.ip()));
+    let mut candidates = interfaces.iter().filter(|it| {
+        it.ip().is_ipv4() == address.is_ipv4() && !it.is_loopback() && !all.contains(&it.ip())
+    });
     let found = match named {
         Some(name) => candidates.find(|it| it.name == name),
-        None => candidates.find(|it| !it.is_loopback() && is_host_in_network(address, &it.addr)),
+        None => candidates.find(|it| is_host_in_network(address, &it.addr)),
     };
 
     let interface = found.ok_or_else(|| {
         Failure::Usage(match named {
             Some(name) => format!(
-                "--interface: this host has no interface {name} with an address of the same IP version as {address}"
+                "--interface: this host has no interface {name} that other hosts can reach with the IP version of {address}"
             ),
             None => format!(
                 "{address} is not a host address in any network of this host; choose an unused one there, or name the interface with --interface"

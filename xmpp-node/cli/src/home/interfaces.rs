@@ -6,6 +6,7 @@
 use std::net::IpAddr;
 
 use super::Home;
+use super::node_file::NodeFile;
 use crate::Failure;
 
 /// The name and address of one `--interface` option.
@@ -42,7 +43,15 @@ pub(crate) fn address(home: &Home, given: &[Named], interface: &str) -> Result<I
     }
     let system = system()?;
     let own = system.iter().filter(|found| found.name == interface);
-    let own = own.map(if_addrs::Interface::ip).filter(usable);
+    // A floating address is on the interface only for a while.
+    let floating = NodeFile::open(home)?.map(|it| it.texts("xmpp", "floating_addresses"));
+    let floating: Vec<IpAddr> = floating
+        .iter()
+        .flatten()
+        .flat_map(|it| it.parse())
+        .collect();
+    let own = own.map(if_addrs::Interface::ip);
+    let own = own.filter(|it| usable(it) && !floating.contains(it));
     // IPv4 is preferred, since most names in DNS have an IPv4 address.
     own.min_by_key(IpAddr::is_ipv6).ok_or_else(|| {
         let mut names: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();

@@ -34,6 +34,8 @@ struct Served<'a> {
     services: Vec<(&'static str, u16)>,
     /// The host of the URL for files, if that leads to the nodes themselves and not to a proxy.
     browsers: Option<String>,
+    /// The ports that are confined to another network, and therefore closed on the floating addresses.
+    confined: Vec<u16>,
 }
 
 struct Member<'a> {
@@ -70,6 +72,13 @@ impl Records {
         ];
         let websocket = port(status.web_apps.as_ref().and_then(|it| it.websocket));
         let browsers = url.as_deref().and_then(https_host);
+        let main = serves
+            .client
+            .or(serves.client_direct)
+            .unwrap_or(serves.component);
+        let confined = services.iter().filter_map(|(_, at)| *at);
+        let confined = confined.filter(|it| it.ip() != main.ip() && !it.ip().is_unspecified());
+        let confined = confined.map(|it| it.port()).collect();
         let served = Served {
             domain: &serves.domain,
             further: status
@@ -82,6 +91,7 @@ impl Records {
                 .filter_map(|(name, at)| Some((name, port(at)?)))
                 .collect(),
             browsers: browsers.and_then(|(host, at)| (Some(at) == websocket).then_some(host)),
+            confined,
         };
         let own = serves.client.unwrap_or(serves.component).port();
         let floating = floating_hosts(&status);
@@ -102,6 +112,7 @@ impl Records {
             domain: status.serves.as_ref().map_or("", |it| &it.domain),
             further: Vec::new(),
             services: Vec::new(),
+            confined: Vec::new(),
             browsers: None,
         };
         let floating = floating_hosts(status);
@@ -121,7 +132,9 @@ impl Records {
         let mut lines = Vec::new();
         for member in members {
             let reported = state.members.iter().find(|it| match member.floats {
-                true => it.status.is_some(),
+                true => it.status.iter().flat_map(|it| &it.ports).any(|port| {
+                    is_floating(port.address.ip()) || port.address.ip().is_unspecified()
+                }),
                 false => it.name == member.name,
             });
             let Some(status) = reported.and_then(|it| it.status.as_ref()) else {
@@ -129,8 +142,13 @@ impl Records {
                 continue;
             };
             for port in &status.ports {
-                if !member.floats && !is_floating(port.address.ip()) {
-                    lines.extend(member.other_family(domain, port.address.ip()));
+                let ip = port.address.ip();
+                if member.floats && !is_floating(ip) && !ip.is_unspecified() {
+                    continue;
+                }
+
+                if !member.floats && !is_floating(ip) {
+                    lines.extend(member.other_family(domain, ip));
                 }
                 let priority = member.priority(FederationPort::srv_priority(port.direct_tls));
                 let (number, target) = (port.address.port(), member.target(domain));
@@ -172,7 +190,10 @@ impl Records {
             .iter()
             .flat_map(|name| of_clients().map(move |it| (*name, it)));
         for (name, (service, port)) in first.chain(further) {
-            records.extend(members.iter().map(|it| {
+            let serving = members
+                .iter()
+                .filter(|it| !it.floats || !served.confined.contains(port));
+            records.extend(serving.map(|it| {
                 let port = i32::from(*port) + it.offset;
                 let data = format!("{} 50 {port} {}.", it.priority(10), it.target(domain));
                 line(&format!("{service}._tcp.{name}"), "SRV", &data)
@@ -301,6 +322,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: Vec::new(),
+            confined: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
             browsers: Some("chat.a.test".to_owned()),
         };
@@ -364,6 +386,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: Vec::new(),
+            confined: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
             browsers: Some("chat.a.test".to_owned()),
         };
@@ -416,6 +439,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: vec!["b.test"],
+            confined: Vec::new(),
             services: vec![("_xmpp-client", 5222), ("_xmpp-component", 5347)],
             browsers: None,
         };

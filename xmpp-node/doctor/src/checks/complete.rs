@@ -20,7 +20,9 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 /// Finds a server that has neither the address nor a certificate of any member.
 fn foreign(facts: &Facts) -> Vec<Finding> {
     let members = targets(facts);
-    let is_member = |ip: IpAddr| members.iter().any(|node| node.ip == Some(ip));
+    let floating = super::floating::addresses(facts);
+    let is_member =
+        |ip: IpAddr| floating.contains(&ip) || members.iter().any(|node| node.ip == Some(ip));
     let leaf = |port: &Port| match &port.reach {
         Reach::Served { chain, .. } => Some(chain.first()?.serial.clone()),
         Reach::Closed(_) | Reach::Odd(_) => None,

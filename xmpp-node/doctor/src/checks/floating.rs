@@ -27,6 +27,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         .flat_map(|it| [incomplete(status, *it), holders(status, *it)]);
     each.chain([unpublished(facts, &floating)])
         .flatten()
+        .chain(unchecked(status))
         .collect()
 }
 
@@ -70,37 +71,45 @@ fn object(address: IpAddr) -> String {
     format!("floating address {address}")
 }
 
+/// The command for each member is not spelled out, because either address may be the typing error.
 fn incomplete(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
-    let lacking: Vec<&str> = status
+    let (listening, lacking): (Vec<_>, Vec<_>) = status
         .floating_members()
-        .filter(|(_, it)| !it.is_some_and(|it| it.addresses.contains(&address)))
-        .map(|(name, _)| name)
-        .collect();
+        .partition(|(_, it)| it.is_some_and(|it| it.addresses.contains(&address)));
     if lacking.is_empty() {
         return None;
     }
 
-    let names = lacking.join(", ");
-    let what = format!("{address} cannot move to {names}");
+    let [listening, lacking] = [listening, lacking].map(|members| {
+        let names: Vec<&str> = members.into_iter().map(|(name, _)| name).collect();
+        names.join(", ")
+    });
+    let what = format!("{address} cannot move to {lacking}");
     let finding = Finding::new(
         Code::FloatingIncomplete,
         Severity::Warning,
         object(address),
         what,
     );
-    let all: Vec<String> = status
-        .floating_addresses()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
-    let fix = format!(
-        "on {names}, write the output of `xmpp cluster keepalived {}` to /etc/keepalived/keepalived.conf, then restart the node \
-         and keepalived",
-        all.join(" ")
-    );
-    let evidence =
-        format!("the running configuration of {names} lacks it in xmpp.floating_addresses");
+    let fix = "give all members the same addresses: on each that differs, write the output of `xmpp cluster keepalived ADDRESS` \
+               to /etc/keepalived/keepalived.conf, then restart the node and keepalived. This needs release 0.5.0 or later";
+    let evidence = format!("it is in xmpp.floating_addresses only on {listening}");
     Some(finding.seen(evidence).mended_by(on_hosts(fix)))
+}
+
+fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let members = status.floating_members();
+    let members = members.filter(|(_, it)| it.is_some_and(|it| !it.is_checked));
+    members.map(|(name, _)| {
+        let what = format!("keepalived does not check {name}, so that member cannot take a floating address over");
+        let fix = format!(
+            "on {name}, write the output of `xmpp cluster keepalived` to /etc/keepalived/keepalived.conf, then run \
+             `systemctl restart keepalived`"
+        );
+        Finding::new(Code::FloatingUnchecked, Severity::Warning, format!("node {name}"), what)
+            .seen("the node has had no health check for 5 s")
+            .mended_by(on_hosts(fix))
+    })
 }
 
 fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {

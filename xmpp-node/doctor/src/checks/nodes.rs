@@ -98,11 +98,17 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
             );
             let object = format!("node {}", member.name);
             let finding = Finding::new(Code::NotAsked, Severity::Notice, object, what);
-            Some(finding.seen(reason).mended_by(Fix::either(
-                format!(
+            // `xmpp init` and `xmpp join` open no admin port.
+            let mut served = facts.statuses().filter_map(|it| it.serves.as_ref());
+            let on_hosts = match served.any(|it| it.admin.is_none()) {
+                true => "run `xmpp doctor` on that node too".to_owned(),
+                false => format!(
                     "allow this machine to reach the node's admin port ({host}), or run `xmpp \
                      doctor` on that node"
                 ),
+            };
+            Some(finding.seen(reason).mended_by(Fix::either(
+                on_hosts,
                 "run `kubectl xmpp doctor <cluster>`, which queries every member",
             )))
         })

@@ -11,7 +11,7 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     let Some(jitsi) = &status.jitsi else {
         return Vec::new();
     };
-    let mut found: Vec<Finding> = ports(status).into_iter().collect();
+    let mut found: Vec<Finding> = ports(status, jitsi).into_iter().collect();
     // A node that is not ready may not know who has come since.
     if status.ready.ok {
         found.extend(focus(jitsi));
@@ -20,7 +20,7 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     found
 }
 
-fn ports(status: &NodeStatus) -> Option<Finding> {
+fn ports(status: &NodeStatus, jitsi: &JitsiStatus) -> Option<Finding> {
     let serves = status.serves.as_ref()?;
     let has_websocket = status
         .web_apps
@@ -35,6 +35,11 @@ fn ports(status: &NodeStatus) -> Option<Finding> {
             serves.http.is_none() && !has_websocket,
             "clients.http_listen and clients.websocket_listen are disabled, but browsers require \
              one of them",
+        ),
+        // If jicofo is connected, the installation works without that proxy.
+        (
+            serves.http.is_none() && has_websocket && !jitsi.focus_connected,
+            "clients.http_listen is disabled, but the proxy of `xmpp jitsi haproxy` requires it",
         ),
     ];
     let missing: Vec<String> = missing

@@ -20,6 +20,8 @@ const SETTLING: Duration = Duration::from_millis(250);
 const PAUSE: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(4);
 /// The longest wait for a pause.
 const PATIENCE: Duration = Duration::from_millis(1500);
+/// A server that keeps sending is read for this long. All peers of a floating address wait meanwhile.
+pub(super) const LONGEST: Duration = Duration::from_secs(5);
 
 impl Stream {
     /// Begins to end the stream, because the node stops or has no quorum.

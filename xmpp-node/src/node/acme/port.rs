@@ -55,19 +55,15 @@ impl PortErrors {
 
 /// Serves the port at the IP addresses at which clients connect.
 pub(super) async fn serve(node: Arc<Node>, port: u16) {
-    let (listen, clients) = (&node.settings.listen, &node.settings.clients);
-    let first = clients
-        .listen
-        .or(clients.direct_listen)
-        .unwrap_or(listen.component);
-    let mut addresses = vec![first.ip()];
+    let (listen, main) = (&node.settings.listen, node.settings.main_ip());
+    let mut addresses = vec![main];
     addresses.extend(&listen.also_at);
     let mut all = Vec::new();
     for address in addresses {
         let address = SocketAddr::new(address, port);
         all.push(serve_at(Arc::clone(&node), address, bind));
     }
-    for address in floating_listeners(&listen.floating, SocketAddr::new(first.ip(), port)) {
+    for address in floating_listeners(&listen.floating, main, SocketAddr::new(main, port)) {
         all.push(serve_at(Arc::clone(&node), address, bind_floating));
     }
     join_all(all).await;

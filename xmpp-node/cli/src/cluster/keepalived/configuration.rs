@@ -3,6 +3,7 @@
 //! VRRP uses multicast here, so the file names no other member and stays valid when members come and go. With a list of peers, a host that
 //! is missing from one list would hear no advertisement, and take the address too.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
@@ -26,6 +27,8 @@ pub(super) struct Instance {
 }
 
 pub(super) fn text(check: &Check, instances: &[Instance]) -> Result<String, Failure> {
+    refuse_equal_router_ids(instances)?;
+
     let (program, dir) = (word(&check.program)?, word(&check.dir)?);
     let user = check.user.as_deref().unwrap_or("root");
     let addresses: Vec<String> = instances.iter().map(|it| it.address.to_string()).collect();
@@ -39,6 +42,8 @@ global_defs {{
     vrrp_version 3
     # On a busy host, late advertisements would move the address.
     vrrp_priority -20
+    # After a short outage there are two holders. This makes the one that stays announce the address again.
+    vrrp_higher_prio_send_advert true
     enable_script_security
 }}
 
@@ -56,6 +61,20 @@ vrrp_script xmpp_node {{
     ))
 }
 
+fn refuse_equal_router_ids(instances: &[Instance]) -> Result<(), Failure> {
+    let mut known = BTreeMap::new();
+    for it in instances {
+        let key = (&it.interface, it.address.is_ipv4(), it.router_id());
+        if let Some(other) = known.insert(key, it.address) {
+            return Err(Failure::Usage(format!(
+                "{other} and {} would get the same VRRP router ID; choose neighbouring addresses",
+                it.address
+            )));
+        }
+    }
+    Ok(())
+}
+
 impl Instance {
     fn text(&self) -> String {
         let Self {
@@ -71,7 +90,7 @@ vrrp_instance xmpp_{name} {{
     virtual_router_id {router_id}
     priority {priority}
     advert_int 0.5
-    # Moving the address resets its connections, so a host that returns does not take it back.
+    # Moving the address resets its connections, so a member that restarts does not take it back.
     state BACKUP
     nopreempt
     virtual_ipaddress {{
@@ -87,10 +106,7 @@ vrrp_instance xmpp_{name} {{
 
     /// 1 to 255. Neighbouring addresses get different numbers.
     fn router_id(&self) -> u128 {
-        match number(self.address) & 0xff {
-            0 => 255,
-            last => last,
-        }
+        number(self.address) % 255 + 1
     }
 
     /// 105 to 254. The priority decides who takes over first, so those of neighbouring hosts are far apart. Their order depends on the
@@ -115,7 +131,7 @@ fn word(path: &Path) -> Result<&str, Failure> {
     text.ok_or_else(|| {
         Failure::refused(
             format!("keepalived cannot use the path {}", path.display()),
-            "use a path of letters, digits and `/._-+@`, such as a symbolic link",
+            "move it to a path of letters, digits and `/._-+@`",
         )
     })
 }
@@ -141,8 +157,15 @@ mod tests {
             all.map(|it| (it.priority(), it.router_id())).unzip();
 
         assert_eq!(priorities, (105..=254).collect());
-        assert_eq!(ids, [200].into());
-        assert_eq!(instance([10, 0, 0, 1], [10, 0, 1, 0]).router_id(), 255);
+        assert_eq!(ids.len(), 1);
+    }
+
+    #[test]
+    fn addresses_that_would_share_a_router_id_are_refused() {
+        for (second, is_accepted) in [([10, 0, 1, 7], true), ([10, 0, 1, 6], false)] {
+            let both = [[10, 0, 0, 7], second].map(|it| instance([10, 0, 0, 1], it));
+            assert_eq!(refuse_equal_router_ids(&both).is_ok(), is_accepted);
+        }
     }
 
     #[test]

@@ -576,10 +576,7 @@ fn xep_0198_3_enable_before_authentication_fails_and_the_stream_stays_open() {
     let mut run = Run::new(false);
     run.send(HEADER);
     for _ in 1..MAX_FAILURES {
-        assert_eq!(
-            run.send(enable),
-            crate::stream::failed("unexpected-request")
-        );
+        assert_eq!(run.send(enable), failed("unexpected-request"));
     }
     assert!(run.send(enable).contains("<policy-violation "));
 }
