@@ -8,6 +8,8 @@ from harness import CEILING
 
 #: What the machine that runs the tests may be blamed for, whatever a test does.
 MACHINE = {"slow_disk", "disk_nearly_full"}
+#: The notice for every cluster on hosts without keepalived. test_floating_address.py tests it.
+SET_UP = {"floating_missing"}
 #: The doctor's own probes leave these notices when a record names the wrong port.
 PROBES = {"cause tls", "cause missing_tls", "cause unexpected_tls"}
 #: A doctor waits for a node that hangs, a port that hangs, and a DNS server that is silent.
@@ -22,7 +24,7 @@ class Report:
 
     def __init__(self, said, code, ignored=MACHINE):
         self.looked_at = said["looked_at"]
-        told = (finding for finding in said["findings"] if finding["code"] not in ignored)
+        told = (finding for finding in said["findings"] if finding["code"] not in {*ignored, *SET_UP})
         self.findings = [finding for finding in told if not self.earlier(finding) and finding["object"] not in PROBES]
         self.refusals = [finding for finding in said["findings"] if finding["code"] == "clients_refused"]
         # What is left out here was none of the test's doing, and made the exit code too.

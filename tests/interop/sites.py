@@ -95,7 +95,8 @@ class Ours(Site):
         self.text("user", "add", f"{name}@{domain}", given=PASSWORD)
 
     def logs(self) -> list[Path]:
-        return [host.directory / name for host in self.hosts for name in ("log/xmpp-node.log", "keepalived.log")]
+        optional = [log for host in self.hosts for log in host.directory.glob("keepalived.log")]
+        return [host.directory / "log/xmpp-node.log" for host in self.hosts] + optional
 
     @staticmethod
     def pid(host: Host) -> int:

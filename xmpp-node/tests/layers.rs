@@ -29,7 +29,7 @@ const LAYERS: &[(&str, &str)] = &[
     ("federation", ""),
     (
         "ports",
-        "proxies upload web_client bosh websocket http listener",
+        "proxies upload web_client bosh websocket http listener floating",
     ),
     ("node", ""),
     ("admin", ""),

@@ -28,6 +28,7 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/cli/src/app/warnings.rs",
     "xmpp-node/cli/src/callbridge",
     "xmpp-node/cli/src/cluster.rs",
+    "xmpp-node/cli/src/cluster/keepalived.rs",
     "xmpp-node/cli/src/enable.rs",
     "xmpp-node/cli/src/federation/options",
     "xmpp-node/cli/src/home/",

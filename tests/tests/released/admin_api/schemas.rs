@@ -110,6 +110,7 @@ impl Api {
             }
             Some("boolean") => vec![json!(true)],
             Some("integer" | "number") => vec![json!(1)],
+            _ if schema["format"] == "ip" => vec![json!("127.0.0.1")],
             // The schema of a socket address is that of any string.
             _ => vec![json!("127.0.0.1:7222")],
         }

@@ -11,6 +11,9 @@ use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 use crate::observe::targets;
 
+/// The fix on Kubernetes, where nodes have no floating addresses.
+const USE_SERVICES: &str = "use the Services of spec.expose of XmppCluster <cluster>";
+
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let member = facts.statuses().find(|it| it.cluster_id.is_some());
     let Some(status) = member.filter(|_| !facts.is_pod_view) else {
@@ -37,11 +40,11 @@ pub(super) fn addresses(facts: &Facts) -> Vec<IpAddr> {
     statuses.flat_map(NodeStatus::floating_addresses).collect()
 }
 
-/// Nodes in pods have no floating addresses, whatever their findings are shown for.
-fn on_hosts(step: impl Into<String>) -> Fix {
+/// The fix for DNS records that lack the floating addresses.
+pub(super) fn publish() -> Fix {
     Fix::either(
-        step,
-        "remove xmpp.floating_addresses, and use the Services of spec.expose of XmppCluster <cluster>",
+        "publish the records that `xmpp cluster dns` prints",
+        USE_SERVICES,
     )
 }
 
@@ -59,7 +62,7 @@ fn missing(facts: &Facts, status: &NodeStatus) -> Option<Finding> {
     let fix = Fix::either(
         "set up a floating address with `xmpp cluster keepalived ADDRESS` on each member; where VRRP is not available, use a \
          load balancer that resets the connections to a failed host",
-        "set spec.expose of XmppCluster <cluster>",
+        USE_SERVICES,
     );
     let finding = Finding::new(Code::FloatingMissing, Severity::Notice, "cluster", what);
     let evidence =
@@ -91,10 +94,13 @@ fn incomplete(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
         object(address),
         what,
     );
-    let fix = "give all members the same addresses: on each that differs, write the output of `xmpp cluster keepalived ADDRESS` \
-               to /etc/keepalived/keepalived.conf, then restart the node and keepalived. This needs release 0.5.0 or later";
+    let fix = Fix::either(
+        "give all members the same addresses: on each that differs, write the output of `xmpp cluster keepalived ADDRESS` \
+               to /etc/keepalived/keepalived.conf, then restart the node and keepalived. This needs release 0.5.0 or later",
+        USE_SERVICES,
+    );
     let evidence = format!("it is in xmpp.floating_addresses only on {listening}");
-    Some(finding.seen(evidence).mended_by(on_hosts(fix)))
+    Some(finding.seen(evidence).mended_by(fix))
 }
 
 fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
@@ -102,13 +108,16 @@ fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let members = members.filter(|(_, it)| it.is_some_and(|it| !it.is_checked));
     members.map(|(name, _)| {
         let what = format!("keepalived does not check {name}, so that member cannot take a floating address over");
-        let fix = format!(
-            "on {name}, write the output of `xmpp cluster keepalived` to /etc/keepalived/keepalived.conf, then run \
-             `systemctl restart keepalived`"
+        let fix = Fix::either(
+            format!(
+                "on {name}, write the output of `xmpp cluster keepalived` to /etc/keepalived/keepalived.conf, then run \
+                 `systemctl restart keepalived`"
+            ),
+            USE_SERVICES,
         );
         Finding::new(Code::FloatingUnchecked, Severity::Warning, format!("node {name}"), what)
             .seen("the node has had no health check for 5 s")
-            .mended_by(on_hosts(fix))
+            .mended_by(fix)
     })
 }
 
@@ -120,7 +129,10 @@ fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
         0 => (
             Code::FloatingUnheld,
             format!("no member holds {address}, so it is unreachable"),
-            "on each member, run `systemctl status keepalived` and `xmpp cluster keepalived --check`",
+            Fix::either(
+                "on each member, run `systemctl status keepalived` and `xmpp cluster keepalived --check`",
+                USE_SERVICES,
+            ),
         ),
         1 => return None,
         _ => (
@@ -129,8 +141,11 @@ fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
                 "{} hold {address} at the same time, so connections to it break",
                 names.join(" and ")
             ),
-            "allow VRRP (IP protocol 112, to 224.0.0.18 or ff02::12) between the hosts, and check that all have the same \
+            Fix::either(
+                "allow VRRP (IP protocol 112, to 224.0.0.18 or ff02::12) between the hosts, and check that all have the same \
              virtual_router_id and that none has the address in its permanent network configuration",
+                USE_SERVICES,
+            ),
         ),
     };
 
@@ -139,7 +154,7 @@ fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
         "according to {}; the other members report every few seconds",
         status.name
     );
-    Some(finding.seen(evidence).mended_by(on_hosts(fix)))
+    Some(finding.seen(evidence).mended_by(fix))
 }
 
 /// Finds SRV records that lead first to the members themselves. Behind NAT, the records have neither kind of address.
@@ -164,7 +179,7 @@ fn unpublished(facts: &Facts, floating: &[IpAddr]) -> Option<Finding> {
         what,
     );
     let evidence = owners.iter().map(|it| format!("{it} prefers a member"));
-    let fix = on_hosts("publish the records that `xmpp cluster dns` prints");
+    let fix = publish();
     Some(finding.all_seen(evidence).mended_by(fix))
 }
 

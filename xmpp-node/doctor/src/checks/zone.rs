@@ -54,7 +54,7 @@ pub(super) fn address(host: &str, addresses: &[std::net::IpAddr]) -> String {
 /// The records that a service needs, one for each known node.
 pub(super) fn wanted(facts: &Facts, service: Service) -> Fix {
     if !super::floating::addresses(facts).is_empty() {
-        return publish("publish the records that `xmpp cluster dns` prints".to_owned());
+        return super::floating::publish();
     }
 
     let known = targets(facts);

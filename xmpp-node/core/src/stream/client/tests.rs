@@ -668,7 +668,7 @@ fn an_error_after_sasl_follows_one_new_header() {
     let other_domain = HEADER.replace("example.test", "other.test");
     for input in [
         "<iq type='get' id='p'/>",
-        "<<",
+        "<a></b>",
         &other_sender,
         &other_domain,
         "",

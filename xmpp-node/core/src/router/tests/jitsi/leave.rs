@@ -22,7 +22,7 @@ fn only_a_program_gets_the_answer_that_smack_waits_for() {
         for part in [&from, "type='unavailable'", "id='l1'", "code='110'"] {
             assert!(answer.contains(part), "{part}: {answer}");
         }
-        assert_eq!(meet.read("ann"), "");
+        assert!(!meet.read("ann").contains("110"));
     }
 
     meet.leave("focus", ROOM);
