@@ -36,10 +36,17 @@ impl Stream {
 
     /// When a stopping node closes the stream, as far as it knows now.
     pub(super) fn stops_at(&self) -> Option<Instant> {
+        let since = self.stops_since.filter(|_| self.closed_at.is_none())?;
+        // With XEP-0198, the best moment is the first at which everything can be acknowledged.
+        let is_managed = self.machine.is_managed();
+        if is_managed && !self.intake.has_pending() {
+            return Some(since);
+        }
+
         let stopping = Stopping {
-            since: self.stops_since.filter(|_| self.closed_at.is_none())?,
+            since,
             last_stanza: self.last_stanza,
-            is_unacknowledged: self.machine.is_managed() && self.intake.has_pending(),
+            is_unacknowledged: is_managed,
         };
         Some(stopping.close_at(Instant::now()))
     }
