@@ -81,7 +81,7 @@ def test_an_address_is_set_up_moves_and_is_removed(ours: Ours) -> None:
     holder = floating.settle()
     link = holder.run("ip", "-json", "link", "show", "a").stdout
     neighbour = ["ip", "neighbour", "show", floating.address]
-    wait_until(lambda: json.loads(link)[0]["address"] in ours.internet.hub.run(*neighbour).stdout, "the holder announces itself", 3)
+    wait_until(lambda: json.loads(link)[0]["address"] in ours.internet.hub.run(*neighbour).stdout, "the holder announces itself")
 
     # An election does not move the address. The loss of the majority does, but its return does not.
     leader = ours.xmpp("status")["leader"]["name"]
