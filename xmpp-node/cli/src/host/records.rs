@@ -32,8 +32,8 @@ struct Served<'a> {
     further: Vec<&'a str>,
     /// The name and the port of each service with SRV records.
     services: Vec<(&'static str, u16)>,
-    /// The host of the URL for files, if that leads to the nodes themselves and not to a proxy.
-    browsers: Option<String>,
+    /// The host and port of the URL for files, if that leads to the nodes themselves and not to a proxy.
+    browsers: Option<(String, u16)>,
     /// The ports that are confined to another network, and therefore closed on the floating addresses.
     confined: Vec<u16>,
 }
@@ -70,13 +70,13 @@ impl Records {
             ("_xmpps-client", serves.client_direct),
             ("_xmpp-component", Some(serves.component)),
         ];
-        let websocket = port(status.web_apps.as_ref().and_then(|it| it.websocket));
+        let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
         let browsers = url.as_deref().and_then(https_host);
         let main = serves
             .client
             .or(serves.client_direct)
             .unwrap_or(serves.component);
-        let confined = services.iter().filter_map(|(_, at)| *at);
+        let confined = services.iter().filter_map(|(_, at)| *at).chain(websocket);
         let confined = confined.filter(|it| it.ip() != main.ip() && !it.ip().is_unspecified());
         let confined = confined.map(|it| it.port()).collect();
         let served = Served {
@@ -90,7 +90,7 @@ impl Records {
                 .into_iter()
                 .filter_map(|(name, at)| Some((name, port(at)?)))
                 .collect(),
-            browsers: browsers.and_then(|(host, at)| (Some(at) == websocket).then_some(host)),
+            browsers: browsers.filter(|(_, at)| Some(*at) == port(websocket)),
             confined,
         };
         let own = serves.client.unwrap_or(serves.component).port();
@@ -202,9 +202,10 @@ impl Records {
         // All floating addresses have one name.
         records.dedup();
 
-        if let Some(name) = &served.browsers {
+        if let Some((name, port)) = &served.browsers {
+            let confined = served.confined.contains(port);
             // A URL has one port, so members with another one are left out.
-            for member in for_browsers(members).filter(|it| it.offset == 0) {
+            for member in for_browsers(members, confined).filter(|it| it.offset == 0) {
                 let unknown =
                     || format!("; {name}. also needs an address record for {}", member.host);
                 let record = address(name, member).unwrap_or_else(unknown);
@@ -259,10 +260,14 @@ fn line(domain: &str, name: &str, kind: &str, data: &str) -> String {
     format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
 }
 
-/// Where a name without SRV records should lead. Browsers would wait for a silent member, so floating addresses replace the members.
-fn for_browsers<'a>(members: &'a [Member<'a>]) -> impl Iterator<Item = &'a Member<'a>> {
-    let has_floating = members.iter().any(|it| it.floats);
-    members.iter().filter(move |it| it.floats == has_floating)
+/// Where a name without SRV records should lead. Browsers would wait for a silent member, so floating addresses replace the members,
+/// unless the port is `confined` to another network.
+fn for_browsers<'a>(
+    members: &'a [Member<'a>],
+    confined: bool,
+) -> impl Iterator<Item = &'a Member<'a>> {
+    let floats = !confined && members.iter().any(|it| it.floats);
+    members.iter().filter(move |it| it.floats == floats)
 }
 
 fn floating_hosts(status: &NodeStatus) -> Vec<String> {
@@ -324,7 +329,7 @@ mod tests {
             further: Vec::new(),
             confined: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
-            browsers: Some("chat.a.test".to_owned()),
+            browsers: Some(("chat.a.test".to_owned(), 5443)),
         };
         let srv = "_xmpp-client._tcp.a.test. SRV 10 50";
         for (name, host, offset, expected) in [
@@ -388,7 +393,7 @@ mod tests {
             further: Vec::new(),
             confined: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
-            browsers: Some("chat.a.test".to_owned()),
+            browsers: Some(("chat.a.test".to_owned(), 5443)),
         };
         let members = [
             (FLOATING, "192.0.2.100"),
@@ -410,6 +415,16 @@ mod tests {
              _xmpp-client._tcp.a.test. SRV 5 50 5222 floating.a.test.|_xmpp-client._tcp.a.test. SRV 10 50 5222 one.a.test.|\
              chat.a.test. A 192.0.2.100|chat.a.test. AAAA 2001:db8::100"
         );
+
+        // A port that is confined to another network is closed on the floating addresses.
+        let served = Served {
+            confined: vec![5443],
+            ..served
+        };
+        let records = Records::new(&served, &members).records;
+        let targets = records.iter().filter(|it| it.starts_with("chat."));
+        let targets = targets.filter_map(|it| it.split_whitespace().last());
+        assert_eq!(targets.collect::<Vec<_>>(), ["192.0.2.1"]);
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl Records {
                 continue;
             }
             let width = domains.first().map_or(0, |it| it.len()) + "_xmpp-component._tcp..".len();
-            for Member { host, .. } in for_browsers(members) {
+            for Member { host, .. } in for_browsers(members, false) {
                 let record = match host.parse() {
                     Ok(IpAddr::V4(_)) => format!("{owner:width$} {TTL} IN A {host}"),
                     Ok(IpAddr::V6(_)) => format!("{owner:width$} {TTL} IN AAAA {host}"),
