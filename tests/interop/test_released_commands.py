@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import DOMAIN, Authority, Harness
+from harness import DOMAIN, Authority, Harness, wait_until
 from installation import LAST_RELEASE, Installation, released
 
 #: Commands that the script may omit. A command of the release that is neither here nor in the script fails the test.
@@ -77,11 +77,24 @@ def script(port: int) -> Iterator[Step]:
             yield Step(line.format(**words), int(code), views)
 
 
+def contacts_directory(node: Installation) -> bool:
+    """Whether the node contacts the directory of b.test without waiting for a login."""
+    directory = node.ask("reveal_settings", domain="b.test").get("directory") or {}
+    return "oidc" in directory or directory.get("ldap", {}).get("sync_seconds", 0) > 0
+
+
+def has_directory_fault(node: Installation) -> bool:
+    return any("fault" in domain.get("directory", {}) for domain in node.shown("domain list"))
+
+
 def effect(node: Installation, step: Step) -> dict[str, object]:
     done = node.run(step.line)
     found = {"exit code": done.returncode, "message": done.stderr}
     if step.line == "enable":
         node.wait_until_ready()
+    # The command does not wait for that contact, so its outcome appears a moment later.
+    if "domain list" in step.views and contacts_directory(node):
+        wait_until(lambda: has_directory_fault(node), "the node reports that the directory is unreachable")
 
     for view in step.views:
         if view == "node.toml":
