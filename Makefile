@@ -7,7 +7,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down test test-all test-quick verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down test test-all test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -32,6 +32,9 @@ test-all: ## the same, and third-party software, earlier releases and Kubernetes
 
 test-quick: ## run only unit tests and simulations
 	@scripts/require test && scripts/claim && scripts/test quick
+
+test-bench: ## run each benchmark briefly, to check that it works
+	@scripts/require test && scripts/claim && scripts/test benchmarks
 
 interop: ## run only the tests with third-party software, and update docs/reference/interop.md
 	-@scripts/setup base interop

@@ -27,6 +27,12 @@ jobs:
           micromamba create --yes --prefix /opt/traefik --channel conda-forge 'traefik=3'
           ln -s /opt/traefik/bin/traefik /usr/local/bin
       - run: make interop-slow
+  benchmarks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - run: make test-bench
   seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

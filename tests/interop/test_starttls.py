@@ -84,6 +84,7 @@ async def test_once_it_is_authenticated_a_client_may_say_more(cluster):
     await client.end()
 
 
+@pytest.mark.slow
 @pytest.mark.judge("testssl.sh")
 def test_testssl_finds_no_fault(cluster, tmp_path):
     testssl = shutil.which("testssl") or pytest.skip("testssl.sh is missing: apt-get install testssl.sh")

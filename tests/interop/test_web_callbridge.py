@@ -149,6 +149,7 @@ async def test_an_error_of_dns_is_told_with_the_record_that_mends_it(cluster, tm
             await expect(page.locator("#faults")).to_contain_text("publish SRV records at _xmpp-component._tcp.nowhere.test")
 
 
+@pytest.mark.slow
 @pytest.mark.judge("axe-core")
 @pytest.mark.ceiling(300)
 async def test_everybody_can_use_the_form_on_a_desk_and_on_a_phone(cluster, tmp_path):

@@ -149,6 +149,7 @@ def test_clients_are_served_where_the_resource_asks_for_it(bed, cluster, tmp_pat
     assert [user["jid"] for user in cluster.xmpp("user", "list")] == ["juliet@example.test"]
 
 
+@pytest.mark.slow
 def test_restless_bridges_cost_one_write_of_the_status_in_ten_seconds(bed, cluster, operator):
     restless = ("r1", "r2")
     cluster.change(bridges=[*BRIDGES, *({"name": name} for name in restless)])

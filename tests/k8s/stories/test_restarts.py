@@ -12,7 +12,7 @@ from outside import PROGRAMS
 
 from bed import eventually
 
-pytestmark = pytest.mark.own("the operator runs on this machine, and needs a route to pods")
+pytestmark = [pytest.mark.slow, pytest.mark.own("the operator runs on this machine, and needs a route to pods")]
 
 #: Pause between two looks at whether all is done, seconds.
 LOOK = 0.3
