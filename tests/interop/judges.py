@@ -10,6 +10,8 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
+
 HERE = Path(__file__).parent
 PAGE = HERE.parents[1] / "docs/reference/interop.md"
 
@@ -96,6 +98,9 @@ JUDGES = {
     "other tests": (lambda: "", "", "everything else, mostly with the suite's own clients: invalid input, floods, commands, failover, PostgreSQL and migration"),
 }
 
+#: Software that only the tests marked `slow` use.
+SLOW = {"schemathesis", "openapi-python-client", "testssl.sh"}
+
 HEAD = """# Third-party software
 
 `make interop` tests this software against real nodes, and generates this page only if all tests pass.
@@ -127,12 +132,20 @@ class Table:
             self.notes.update({name: text for key, text in report.user_properties if key == "note"})
 
     def pytest_sessionfinish(self, session, exitstatus):
-        whole = exitstatus == 0 and set(self.passed) == set(JUDGES) and sum(self.passed.values()) == session.testscollected
-        if not whole or session.config.option.keyword or os.environ.get("XMPP_WRITE_DOCUMENTS") != "1":
+        is_asked = os.environ.get("XMPP_WRITE_DOCUMENTS") == "1" and not hasattr(session.config, "workerinput")
+        if not is_asked or exitstatus != 0 or session.config.option.keyword:
             return
+
+        # Without an error, the page would become outdated unnoticed.
+        skipped, unused = session.testscollected - sum(self.passed.values()), sorted(JUDGES.keys() - SLOW - self.passed.keys())
+        if skipped or unused:
+            print(f"\n{PAGE} was not written. Tests that did not run: {skipped}. Software without a test: {', '.join(unused) or 'none'}.")
+            session.exitstatus = pytest.ExitCode.TESTS_FAILED
+            return
+
         rows = []
         for name, (version, language, does) in JUDGES.items():
             note = self.notes.get(name)
-            tests = f"{self.passed[name]}" + (f": {note}" if note else "")
+            tests = f"{self.passed.get(name, 'in `make interop-slow`')}" + (f": {note}" if note else "")
             rows.append(f"| {name} | {version()} | {language} | {does} | {tests} |\n")
         PAGE.write_text(HEAD + "".join(rows))
