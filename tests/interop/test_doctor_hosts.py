@@ -463,7 +463,7 @@ def test_a_member_whose_address_changed_is_named_with_its_new_record(hosts):
     try:
         report = doctor(hosts, hosts.nodes[0])
         assert report.codes() == {"port_unreachable"} and report.findings, report.findings
-        right = f"{moved.name}.{DOMAIN}. 86400 IN A {moved.address}"
+        right = f"{moved.name}.{DOMAIN}. 3600 IN A {moved.address}"
         assert all(finding["fix"].splitlines()[1:] == [right] for finding in report.findings), report.findings
     finally:
         hosts.records()

@@ -69,6 +69,11 @@ def test_five_commands_make_a_cluster_in_which_people_chat_while_a_host_fails(ho
         report = typed(first, f"xmpp doctor --dns {OTHERS} || [ $? = 1 ]")
         assert f"Found: 0 faults, {report.count('WARNING slow_disk')} warning" in report, report
 
+        # A forgotten record for the links is named.
+        file.write_text(json.dumps({name: records for name, records in zone.items() if name != f"chat.{DOMAIN}."}))
+        assert "WARNING https_name_missing" in typed(first, f"xmpp doctor --dns {OTHERS} || [ $? = 1 ]")
+        file.write_text(json.dumps(zone))
+
     typed(third, "xmpp user add romeo", given=PASSWORD)
     pid = (first.directory / "state/lock").read_text().strip()
     chatted = others.run(*PYTHON, __file__, file, second.directory / "domain-ca.crt", pid)

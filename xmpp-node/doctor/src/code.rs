@@ -43,6 +43,7 @@ codes! {
     SrvWrongPort = "srv_wrong_port", "An SRV record points to the wrong port.";
     SrvTargetAlias = "srv_target_alias", "The target of an SRV record is an alias (CNAME), which RFC 2782 forbids.";
     SrvTargetNoAddress = "srv_target_no_address", "The target of an SRV record has no A or AAAA record.";
+    HttpsNameMissing = "https_name_missing", "The host name in the links to invitations, files, hooks and the web client has no A or AAAA record.";
     SrvTtl = "srv_ttl", "The TTL of an SRV record is 0 or longer than a week.";
     ForeignServer = "foreign_server", "DNS points to a server that serves the domain but belongs to another cluster or system.";
     FloatingMissing = "floating_missing", "A cluster on hosts has neither a floating address nor a proxy, so peers keep waiting for a host that has lost power.";

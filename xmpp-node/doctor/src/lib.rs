@@ -13,6 +13,7 @@ pub mod finding;
 pub mod fix;
 mod lifetime;
 pub mod observe;
+pub mod records;
 pub mod report;
 pub mod setup;
 pub mod status;

@@ -114,11 +114,11 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
             some => some.iter().copied().take(MAX_RESOLVERS).map(Some).collect(),
         };
         let owners = Service::PUBLIC.map(|service| facts.owner(service));
-        let members = targets(&facts);
-        let members: Vec<String> = members.into_iter().map(|target| target.host).collect();
+        let members = targets(&facts).into_iter().map(|target| target.host);
+        let hosts: Vec<String> = members.chain(facts.https_name()).collect();
         let servers = servers
             .into_iter()
-            .map(|server| dns::ask(server, &domain, &owners, &members));
+            .map(|server| dns::ask(server, &domain, &owners, &hosts));
         facts.resolvers = join_all(servers).await;
     }
     ask_others(&scope, &mut facts).await;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Serialize;
 use xmpp_core::modules::sizing::Size;
+use xmpp_doctor::records::https_host;
 use xmpp_node::runtime::cgroup;
 use xmpp_node::settings::PASSWORDS;
 use xmpp_node::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
@@ -20,7 +21,7 @@ use xmpp_node_client::progress::say;
 use xmpp_node_client::secret::new_secret;
 use xmpp_web::{Role, passwords};
 
-use super::records::{self, Records};
+use super::records::Records;
 use super::{Credentials, Host, Options, failed, invite, occupied, ports, push, unfinished};
 use crate::backup::restore::begun;
 use crate::home::Home;
@@ -145,7 +146,7 @@ impl InitCommand {
                 client_ca: None,
                 domain: self.domain.clone(),
             })?;
-            if let Some((host, _)) = records::https_host(&url)
+            if let Some((host, _)) = https_host(&url)
                 && !Facts::read(&certificate.chain).is_some_and(|it| it.covers(&host))
             {
                 say(format_args!(

@@ -11,7 +11,7 @@ mod acme;
 use std::net::{IpAddr, SocketAddr};
 
 use serde::Serialize;
-use xmpp_node_api::address::HostPort;
+use xmpp_doctor::records::{FLOATING, TTL, https_host};
 use xmpp_node_api::admin::{FederationState, call};
 use xmpp_node_api::status::{FederationPort, NodeStatus};
 use xmpp_node_client::admin::AdminClient;
@@ -305,19 +305,6 @@ fn members<'a>(status: &'a NodeStatus, own: u16, floating: &'a [String]) -> Vec<
     all
 }
 
-/// The DNS name and the port in a URL of HTTPS.
-pub(super) fn https_host(url: &str) -> Option<(String, u16)> {
-    let authority = url.strip_prefix("https://")?.split('/').next()?;
-    let address = HostPort::parse_or_port(authority, 443).ok()?;
-    let is_name = address.host().parse::<IpAddr>().is_err();
-    is_name.then(|| (address.host().to_lowercase(), address.port()))
-}
-
-/// The first label of the name of the floating addresses.
-const FLOATING: &str = "floating";
-/// Seconds; short enough that a replaced host is found on the same day.
-const TTL: u32 = 3_600;
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -473,23 +460,5 @@ mod tests {
             further.collect::<Vec<_>>().join(" "),
             "_xmpp-client._tcp.b.test. 3600 IN SRV 10 50 5222 one.a.test."
         );
-    }
-
-    #[test]
-    fn only_a_name_in_a_url_of_https_needs_records() {
-        for (url, expected) in [
-            (
-                "https://Chat.a.test:5443/files",
-                Some(("chat.a.test", 5443)),
-            ),
-            ("https://a.test", Some(("a.test", 443))),
-            ("https://192.0.2.1:5443", None),
-            ("http://a.test:5443", None),
-        ] {
-            assert_eq!(
-                https_host(url),
-                expected.map(|(host, port)| (host.to_owned(), port))
-            );
-        }
     }
 }

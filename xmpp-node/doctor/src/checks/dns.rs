@@ -22,7 +22,31 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         }));
         found.extend(differing(facts, service));
     }
+    found.extend(https_name_missing(facts));
     found
+}
+
+fn https_name_missing(facts: &Facts) -> Option<Finding> {
+    let name = facts.https_name()?;
+    let resolver = facts.resolvers.iter().find(|resolver| {
+        let mut hosts = resolver.hosts.iter();
+        hosts.any(|host| host.name == name && host.addresses == Found::None)
+    })?;
+
+    let what = format!(
+        "{name} has no address, so links to invitations, files, hooks and the web client do not work"
+    );
+    let finding = Finding::new(
+        Code::HttpsNameMissing,
+        Severity::Warning,
+        format!("record {name}"),
+        what,
+    );
+    let evidence = format!("{} returned no A or AAAA record", server(resolver));
+    Some(finding.seen(evidence).mended_by(Fix::either(
+        format!("publish the records for {name} that `xmpp cluster dns` prints, or point that name to your proxy"),
+        format!("point {name} to the address of the Ingress or Gateway of XmppCluster <cluster>"),
+    )))
 }
 
 fn object(owner: &str) -> String {

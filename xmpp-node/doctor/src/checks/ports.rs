@@ -6,6 +6,7 @@ use crate::facts::{Facts, Port, Reach, Service};
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 use crate::observe::{Target, records, targets};
+use crate::records::FLOATING;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let wanted = facts.ports.iter().filter(|port| !port.of.is_empty());
@@ -100,10 +101,18 @@ fn opened(facts: &Facts, port: &Port) -> Fix {
     let stale = records.filter(|record| record.port == number && port.of.contains(&record.target));
     let mut stale: Vec<String> = stale.map(|record| zone::seen(&owner, record)).collect();
     stale.dedup();
-    Fix::new(format!(
-        "no member has that address: remove this record\n{}",
-        stale.join("\n")
-    ))
+    let remove = format!("remove this record\n{}", stale.join("\n"));
+
+    // Backups do not contain the floating addresses, so after a restore only DNS knows them.
+    let floating = format!("{FLOATING}.{}", facts.domain.as_deref().unwrap_or_default());
+    if port.of.contains(&floating) {
+        return Fix::either(
+            format!("no member has that floating address: run `xmpp cluster keepalived {ip}` on each member, or "),
+            "no member has that address: ",
+        )
+        .and(remove);
+    }
+    Fix::new(format!("no member has that address: {remove}"))
 }
 
 /// Whether the doctor runs in a pod that may have no route to this port.

@@ -2,6 +2,7 @@
 //! server. The tests use statuses as nodes would write them.
 
 mod advice;
+mod dns;
 mod floating;
 mod health;
 mod pod;

@@ -5,9 +5,10 @@ use xmpp_node_api::status::NodeStatus;
 use crate::facts::{Facts, Found, Service, Srv};
 use crate::fix::Fix;
 use crate::observe::{Target, listening, targets};
+use crate::records::TTL;
 
-/// The usual time to live, one day.
-const TTL: u32 = 86_400;
+/// A corrected record keeps a time to live of up to one day.
+const LONGEST_TTL: u32 = 86_400;
 
 /// A record as DNS has it.
 pub(super) fn seen(owner: &str, record: &Srv) -> String {
@@ -25,7 +26,7 @@ pub(super) fn seen(owner: &str, record: &Srv) -> String {
 pub(super) fn mended(owner: &str, record: &Srv) -> String {
     let ttl = match record.ttl {
         0 => TTL,
-        ttl => ttl.min(TTL),
+        ttl => ttl.min(LONGEST_TTL),
     };
     seen(
         owner,
@@ -154,11 +155,11 @@ mod tests {
         };
         assert_eq!(
             mended("_xmpp-component._tcp.example.test", &record),
-            "_xmpp-component._tcp.example.test. 86400 IN SRV 1 2 5223 xmpp1.example.test."
+            "_xmpp-component._tcp.example.test. 3600 IN SRV 1 2 5223 xmpp1.example.test."
         );
         assert_eq!(
             address("a.test", &["::1".parse().expect("an address")]),
-            "a.test. 86400 IN AAAA ::1"
+            "a.test. 3600 IN AAAA ::1"
         );
     }
 }

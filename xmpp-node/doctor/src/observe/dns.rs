@@ -20,12 +20,12 @@ const ATTEMPT: Duration = Duration::from_millis(1_500);
 const MAX_RECORDS: usize = 32;
 
 /// Asks one DNS server, or those of the system, for the records of the public services at `owners`, for their targets,
-/// and for the hosts of the known members.
+/// and for the further `hosts`.
 pub(super) async fn ask(
     server: Option<SocketAddr>,
     domain: &str,
     owners: &[String; Service::PUBLIC.len()],
-    members: &[String],
+    hosts: &[String],
 ) -> Resolver {
     let name = server.map_or_else(|| "the system's".to_owned(), |server| server.to_string());
     let resolver = match resolver(server, ATTEMPT) {
@@ -70,7 +70,7 @@ pub(super) async fn ask(
         .flatten()
         .map(|record| record.target.as_str())
         .filter(|target| !target.is_empty())
-        .chain(members.iter().map(String::as_str))
+        .chain(hosts.iter().map(String::as_str))
         .collect();
     let targets = targets.into_iter().take(2 * MAX_RECORDS);
     let hosts = join_all(targets.map(|target| host(&resolver, target))).await;
