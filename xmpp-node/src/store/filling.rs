@@ -88,15 +88,12 @@ impl Writer<'_> {
             return self.write(batch).await;
         }
         let is_gap = self.stuck_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
-        let state = if is_gap {
-            StoreState::Gap
-        } else {
-            StoreState::Filling
+        // A member that has just joined has not heard from the others yet.
+        let (state, lack) = match is_gap {
+            true => (StoreState::Gap, "no reachable member can provide"),
+            false => (StoreState::Filling, "waiting for a member that has"),
         };
-        let cause = format!(
-            "no reachable member can provide the store records {} to {trimmed}",
-            after + 1
-        );
+        let cause = format!("{lack} the store records {} to {trimmed}", after + 1);
         store.set_obstacle(Some((state, cause)));
         Ok(false)
     }

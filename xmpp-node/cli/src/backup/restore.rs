@@ -101,7 +101,7 @@ impl RestoreCommand {
                 false => "run `xmpp cluster join <address>` on the other nodes",
             }
             .to_owned()
-                + ". node.toml is not in the backup, so repeat `xmpp cluster keepalived` and `xmpp jitsi listen` if you used them",
+                + ". node.toml is not in the backup, so repeat `xmpp cluster keepalived` and `xmpp jitsi listen` if you used them. Then schedule backups again",
             "wait until the operator has added the other members",
         );
         let (client, database) = (target.client()?, self.database()?);
