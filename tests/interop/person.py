@@ -1,18 +1,16 @@
 """A user's client on the closed `Internet`, for any of the servers of sites.py."""
 
 import asyncio
-from itertools import count
 
 from hosts import Host
 from internet import Internet
 from raw_client.protocol import CLIENT, PING, SM, Element, iq, shown, trusting
 from raw_client.stream import Stream
-from sites import CLIENTS, PASSWORD, Site
+from sites import CLIENTS, NUMBERS, PASSWORD, Site
 from waiting import CEILING
 
 #: Seconds for a stanza to arrive. It may need several new links.
 PATIENCE = 3 * CEILING
-NUMBERS = count()
 
 
 def new_name() -> str:

@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from itertools import count
 from pathlib import Path
 from typing import ClassVar
 
@@ -20,8 +21,10 @@ PASSWORD = "correct horse battery"
 #: The ports for other servers.
 STARTTLS, DIRECT = S2S = (5269, 5270)
 CLIENTS, COMPONENTS = 5221, 5347
-#: ejabberd gets `user0` and so on when it starts.
-USERS = 200
+#: The numbers of `user0` and so on. All tests of a process share them.
+NUMBERS = count()
+#: ejabberd gets its users when it starts: those whose numbers are taken, and so many more.
+SPARE_USERS = 200
 Pair = tuple[Path, Path]
 
 
@@ -275,7 +278,8 @@ class Ejabberd(Peer):
             "HOME": str(self.directory),
         }
         register = f'ejabberd_auth:try_register(<<"user", (integer_to_binary(N))/binary>>, Host, <<"{PASSWORD}">>)'
-        users = f"[{register} || N <- lists:seq(0, {USERS}), Host <- ejabberd_option:hosts()]"
+        self.last_user = next(NUMBERS) + SPARE_USERS
+        users = f"[{register} || N <- lists:seq(0, {self.last_user}), Host <- ejabberd_option:hosts()]"
         start = f'{{ok, _}} = application:ensure_all_started(ejabberd), {users}, io:put_chars("has its users\\n").'
         idle = ["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]
         return ["erl", "-noinput", *idle, "-mnesia", "dir", f'"{self.directory}/mnesia"', "-eval", start]
@@ -284,4 +288,4 @@ class Ejabberd(Peer):
         return "has its users" in (self.directory / "output").read_text() and super().is_ready()
 
     def add_user(self, name: str, domain: str) -> None:
-        assert int(name.removeprefix("user")) <= USERS
+        assert int(name.removeprefix("user")) <= self.last_user, "increase SPARE_USERS"

@@ -9,7 +9,7 @@ from federated import MUC, RELEASES, World, befriend, enter, new_room, world_of
 from person import PATIENCE, Person
 from raw_client.protocol import shown
 from sites import S2S, PrivateProsody
-from waiting import wait_until
+from waiting import eventually, wait_until
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
 
@@ -58,6 +58,13 @@ async def test_presence_that_was_lost_in_a_cut_arrives_and_a_room_keeps_its_occu
         await bob.ping(bob.domain)
 
     await ann.expect("{*}status[.='changed']", "presence", CHECK)
+
+    # The room has its own links and its own check. Until then, it would write to a broken link, and remove Ann.
+    def has_checked_room() -> bool:
+        (link,) = ann.site.xmpp("federation", "links", bob.site.rooms)["links"]
+        return (link["state"], link["queue"]["stanzas"]) == ("connected", 0)
+
+    await eventually(has_checked_room, "the room has received the check", CHECK)
     bob.write(room, "after", "groupchat")
     await ann.read("after")
     assert not await ann.has(".[@type='unavailable']") and not await ann.has(".[@id='server-self-ping']")
@@ -69,9 +76,11 @@ async def test_a_resumed_session_learns_that_a_room_has_removed_it_while_the_clu
     survivor, *others = ours.hosts
     ann, bob = await Person.new(ours, at=survivor), await Person.new(prosody)
     room = await new_room(bob)
-    # The survivor gets the incoming stream, so no other node's restart concerns this room.
+    # The survivor gets both streams, so no other node's restart concerns this room. A join bounces if another node tries first.
     with world.internet.cut(others, S2S, reset=True):
-        assert (await enter(ann, room, "ann")).get("type") is None
+        async with asyncio.timeout(CHECK):
+            while (await enter(ann, room, "ann")).get("type") is not None:
+                await asyncio.sleep(1)
 
     for host in others:
         ours.kill(host)

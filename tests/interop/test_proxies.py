@@ -23,8 +23,9 @@ SILENCE = 60
 
 
 def documented(language: str, cluster: Cluster, port: int) -> str:
-    """A block of the page, with the addresses and files of this cluster."""
-    (text,) = re.findall(f"```{language}\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    """A block of the page's part for hosts, with the addresses and files of this cluster."""
+    on_hosts, _ = PAGE.read_text().split("\n## On Kubernetes\n")
+    (text,) = re.findall(f"```{language}\n(.*?)```", on_hosts, re.DOTALL)
     for node in cluster.nodes:
         text = text.replace(f"{node.name}.example.test:5443", "%s:%d" % node.websocket)
     text = text.replace("/etc/ssl/xmpp-ca.crt", cluster.ca).replace("/etc/ssl/web.", f"{cluster.nodes[0].directory}/component.")
