@@ -2,9 +2,9 @@
 //! server. The tests use statuses as nodes would write them.
 
 mod advice;
-mod dns;
 mod floating;
 mod health;
+mod lookups;
 mod pod;
 
 use xmpp_node_api::status::{
