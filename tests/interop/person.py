@@ -1,6 +1,7 @@
 """A user's client on the closed `Internet`, for any of the servers of sites.py."""
 
 import asyncio
+from itertools import count
 
 from hosts import Host
 from internet import Internet

@@ -32,6 +32,16 @@ async def in_remote_room(world: World, peer: str) -> tuple[Person, Person, str]:
     return ann, bob, room
 
 
+async def rooms_have_confirmed(ann: Person, bob: Person) -> None:
+    """Waits until Ann's cluster has a link to Bob's rooms, and no unconfirmed stanza for them."""
+
+    def is_idle() -> bool:
+        (link,) = ann.site.xmpp("federation", "links", bob.site.rooms)["links"]
+        return (link["state"], link["queue"]["stanzas"]) == ("connected", 0)
+
+    await eventually(is_idle, "the rooms have confirmed all stanzas", CHECK)
+
+
 async def is_removed(person: Person, nick: str) -> None:
     presence = await person.expect(f".[@from='{nick}'][@type='unavailable']", "presence", CHECK)
     assert presence.find(".//{*}status[@code='333']") is not None, shown(presence)
@@ -40,6 +50,8 @@ async def is_removed(person: Person, nick: str) -> None:
 @pytest.mark.parametrize("peer", PEERS)
 async def test_a_user_is_told_when_the_server_of_a_room_has_crashed(world: World, peer: str) -> None:
     ann, bob, room = await in_remote_room(world, peer)
+    # An unconfirmed join would be sent again, and Ann would enter a new room.
+    await rooms_have_confirmed(ann, bob)
     bob.site.kill()
     bob.site.start()
     await asyncio.to_thread(bob.site.ready)
@@ -60,11 +72,7 @@ async def test_presence_that_was_lost_in_a_cut_arrives_and_a_room_keeps_its_occu
     await ann.expect("{*}status[.='changed']", "presence", CHECK)
 
     # The room has its own links and its own check. Until then, it would write to a broken link, and remove Ann.
-    def has_checked_room() -> bool:
-        (link,) = ann.site.xmpp("federation", "links", bob.site.rooms)["links"]
-        return (link["state"], link["queue"]["stanzas"]) == ("connected", 0)
-
-    await eventually(has_checked_room, "the room has received the check", CHECK)
+    await rooms_have_confirmed(ann, bob)
     bob.write(room, "after", "groupchat")
     await ann.read("after")
     assert not await ann.has(".[@type='unavailable']") and not await ann.has(".[@id='server-self-ping']")
@@ -77,10 +85,12 @@ async def test_a_resumed_session_learns_that_a_room_has_removed_it_while_the_clu
     ann, bob = await Person.new(ours, at=survivor), await Person.new(prosody)
     room = await new_room(bob)
     # The survivor gets both streams, so no other node's restart concerns this room. A join bounces if another node tries first.
+    world.internet.publish(ours.domain, [line for line in ours.zone() if not any(host.name in line for host in others)])
     with world.internet.cut(others, S2S, reset=True):
         async with asyncio.timeout(CHECK):
-            while (await enter(ann, room, "ann")).get("type") is not None:
+            while (await enter(ann, room, "ann", CHECK)).get("type") is not None:
                 await asyncio.sleep(1)
+    ours.publish()
 
     for host in others:
         ours.kill(host)
