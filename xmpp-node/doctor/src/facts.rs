@@ -12,7 +12,6 @@ use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
 
 pub use crate::certificate::Certificate;
-use crate::records::https_host;
 
 /// All observed facts.
 #[derive(Clone, Debug, Default)]
@@ -114,19 +113,6 @@ impl Facts {
     pub fn federated_names(&self) -> impl Iterator<Item = &FederatedName> {
         let first = self.statuses().find_map(|it| it.federation.as_ref());
         first.into_iter().flat_map(|it| &it.names)
-    }
-
-    /// The host name in the cluster's links, if it is in the domain. The DNS servers that are asked
-    /// need not know other zones, and on Kubernetes the name belongs to an Ingress.
-    #[must_use]
-    pub fn https_name(&self) -> Option<String> {
-        let mut offers = self.statuses().filter_map(|it| it.web_apps.as_ref());
-        let url = offers.find_map(|it| it.client.as_ref()?.url.as_deref())?;
-        let (name, _) = https_host(url)?;
-
-        let labels = name.strip_suffix(self.domain.as_deref()?)?;
-        let is_in_domain = labels.is_empty() || labels.ends_with('.');
-        (is_in_domain && !self.is_pod_view).then_some(name)
     }
 
     /// The facts about a port.
@@ -241,7 +227,7 @@ pub struct Resolver {
     pub name: String,
     /// The SRV records of each requested name.
     pub services: Vec<Lookup>,
-    /// The targets of the records, the hosts of the members, and [`Facts::https_name`].
+    /// The targets of the records, the hosts of the members, and the name in links.
     pub hosts: Vec<Host>,
 }
 

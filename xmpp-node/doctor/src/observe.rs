@@ -32,7 +32,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 pub use self::files::{Files, roots_of};
-pub(crate) use self::places::{Target, addresses, listening, targets};
+pub(crate) use self::places::{Target, addresses, https_name, listening, targets};
 pub use self::trial::Role;
 use crate::facts::{Facts, Found, Node, Outcome, Port, Service};
 
@@ -115,7 +115,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
         };
         let owners = Service::PUBLIC.map(|service| facts.owner(service));
         let members = targets(&facts).into_iter().map(|target| target.host);
-        let hosts: Vec<String> = members.chain(facts.https_name()).collect();
+        let hosts: Vec<String> = members.chain(https_name(&facts)).collect();
         let servers = servers
             .into_iter()
             .map(|server| dns::ask(server, &domain, &owners, &hosts));

@@ -8,6 +8,7 @@ use crate::code::Code;
 use crate::facts::{Facts, Found, Lookup, Resolver, Service, Srv};
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::observe::https_name;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let Some(domain) = &facts.domain else {
@@ -27,7 +28,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 }
 
 fn https_name_missing(facts: &Facts) -> Option<Finding> {
-    let name = facts.https_name()?;
+    let name = https_name(facts)?;
     let resolver = facts.resolvers.iter().find(|resolver| {
         let mut hosts = resolver.hosts.iter();
         hosts.any(|host| host.name == name && host.addresses == Found::None)

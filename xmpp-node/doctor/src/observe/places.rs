@@ -14,6 +14,7 @@ use xmpp_node_api::status::NodeStatus;
 use super::dns::with_a_way;
 use super::records;
 use crate::facts::{Facts, Found, Service, Srv};
+use crate::records::https_host;
 
 /// A port to test.
 pub(super) struct Place {
@@ -196,6 +197,18 @@ pub(crate) fn targets(facts: &Facts) -> Vec<Target<'_>> {
         }
     }
     found
+}
+
+/// The host name in the cluster's links, if it is in the domain. The DNS servers that are asked
+/// need not know other zones, and on Kubernetes the name belongs to an Ingress.
+pub(crate) fn https_name(facts: &Facts) -> Option<String> {
+    let mut offers = facts.statuses().filter_map(|it| it.web_apps.as_ref());
+    let url = offers.find_map(|it| it.client.as_ref()?.url.as_deref())?;
+    let (name, _) = https_host(url)?;
+
+    let labels = name.strip_suffix(facts.domain.as_deref()?)?;
+    let is_in_domain = labels.is_empty() || labels.ends_with('.');
+    (is_in_domain && !facts.is_pod_view).then_some(name)
 }
 
 /// The addresses in a node's status.
