@@ -3,8 +3,8 @@
 //! A block of "```sh test until WORDS" is stopped once its output contains these words.
 //!
 //! The blocks of one document share only a directory. They find the binaries on `PATH`, the demo's directory in `DIR`,
-//! and the leader's socket in `SOCKET`, as the documents say. Blocks of plain "```sh" are not run, but may only name
-//! targets of the Makefile and commands of `xmpp` and `xmpp-node`.
+//! the leader's directory in `XMPP_NODE` and its socket in `SOCKET`, as the documents say. Blocks of plain "```sh" are
+//! not run, but may only name targets of the Makefile and commands of `xmpp` and `xmpp-node`.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
@@ -109,13 +109,16 @@ fn the_commands_of_the_documents_run() -> Result<()> {
                 continue;
             };
             let until = until.strip_prefix(" until ");
+            let socket = demo.wait_for_leader(PATIENCE)?;
+            let leader_dir = socket.parent().context("the leader's directory")?;
             let mut shell = Command::new("sh");
             shell
                 .args(["-eu", "-c", &block])
                 .current_dir(&work)
                 .env("PATH", &path)
                 .env("DIR", &demo.dir)
-                .env("SOCKET", demo.wait_for_leader(PATIENCE)?)
+                .env("XMPP_NODE", leader_dir)
+                .env("SOCKET", &socket)
                 .stdin(Stdio::null());
             let ran = match until {
                 None => run(&mut shell),
