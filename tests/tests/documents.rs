@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result};
 
 /// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
-/// need a cluster without removed bridges.
+/// need a cluster without removed bridges. The upgrade guide reviews rooms, so it follows the page that enables them.
 const DOCUMENTS: &[&str] = &[
     "README.md",
     "docs/getting-started/demo.md",
@@ -46,8 +46,8 @@ const DOCUMENTS: &[&str] = &[
     "docs/reference/performance.md",
     "docs/concepts/scale.md",
     "docs/concepts/security.md",
-    "docs/how-to/upgrade.md",
     "docs/how-to/rooms.md",
+    "docs/how-to/upgrade.md",
     "docs/how-to/jitsi.md",
     "docs/how-to/chat.md",
     "docs/how-to/store.md",
