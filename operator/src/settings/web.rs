@@ -2,6 +2,8 @@
 //!
 //! The operator manages an account from the moment that a Secret names it, and leaves all others alone. It compares passwords by keyed
 //! hashes, because setting a password ends the account's sessions. Removals stay in the record, since a restore may undo them.
+//!
+//! Accounts are set through the admin API, so no password is mounted in a pod.
 
 use std::collections::BTreeMap;
 

@@ -17,7 +17,7 @@
 //! XML libraries report events, from which the server would have to write each stanza again. Here a
 //! stanza stays the slice of the buffer that the peer sent, and only its start tag is rewritten.
 //! rxml, a library for XMPP, is the reference in tests and fuzzing: what this framer accepts, rxml
-//! must accept too.
+//! must accept too. Outside the hot path, `quick-xml` parses what elements contain.
 //!
 //! The framer knows nothing of sockets, of content namespaces, or of the meaning of elements.
 

@@ -10,6 +10,10 @@
 //! | `sub`, `context.features`, `context.user.moderator`, `context.user.affiliation`, the claims about the lobby | are handed to the modules of the router |
 //!
 //! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
+//!
+//! # Why not a library
+//! `jsonwebtoken` 10 and later needs a second cryptographic library beside ring, or an adapter for ring that is nearly as much work as
+//! this module. Its earlier releases ignore a time (`exp`, `nbf`) of the wrong type.
 
 mod fetching;
 mod keys;

@@ -3,6 +3,9 @@
 //! A copy has the addresses and credentials of its original, and its pods may start before an
 //! operator sees them. So a node checks where it is before it opens its data. It starts with
 //! another `XmppCluster`'s volume only if the operator says that this is a copy.
+//!
+//! The operator could not isolate a copy alone: the addresses of the database and the bucket are
+//! in the replicated state, not only in the spec.
 
 use std::fs;
 use std::io::ErrorKind;

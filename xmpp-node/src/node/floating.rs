@@ -2,6 +2,8 @@
 //!
 //! Moving an address resets all connections to it, and loses what is under way on them. So the addresses stay during an election, and
 //! leave only after the node has closed its streams. [`crate::ports::floating`] has the listeners.
+//!
+//! Because keepalived moves the addresses, the node needs no privileges.
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

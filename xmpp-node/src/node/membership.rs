@@ -2,6 +2,10 @@
 //!
 //! A joining node stores the address of the member that it asked until it is a voter or is rejected, so it continues after a
 //! restart or a failed attempt. A node that an administrator added as a learner has no such address, and stays a learner.
+//!
+//! A starting node participates only after a majority has confirmed its id, and an id is never used in another cluster. A removed node
+//! deletes its log and becomes a new, empty node. If it was removed while offline, it asks its seeds to readmit it; otherwise it waits
+//! to be told.
 
 mod joining;
 

@@ -10,7 +10,8 @@
 //!
 //! A stream may also need a state with everything that was committed before its peer sent a request
 //! ([`LeaderContact::caught_up`]). That takes a read index, too. All streams that begin to wait
-//! while a request is under way share the next one.
+//! while a request is under way share the next one. A node catches up in this way before it rejects
+//! a bridge or looks up a user.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;

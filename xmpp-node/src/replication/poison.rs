@@ -7,7 +7,8 @@
 //! 3. `xmpp cluster skip` adds the fault to the skip list of one member. The others learn it from there ([`exchange`]).
 //! 4. Each member applies its log again, without that step.
 //!
-//! The decision cannot go through the log, since nothing after the poison entry is applied.
+//! The decision cannot go through the log, since nothing after the poison entry is applied. An administrator makes it, because a fault of
+//! one host can look the same, and skipping that step automatically would make the states diverge.
 
 pub(crate) mod exchange;
 mod guard;

@@ -1,7 +1,8 @@
 //! The two PRECIS profiles of addresses, UsernameCaseMapped and OpaqueString (RFC 8264, RFC 8265), with the Unicode
 //! tables of the ICU crates.
 //!
-//! The libraries for PRECIS have tables of 2013, and refuse every letter and emoji that came later.
+//! The libraries for PRECIS have tables of 2013, and refuse every letter and emoji that came later. `precis-core` is
+//! the reference in tests.
 
 use std::borrow::Cow;
 

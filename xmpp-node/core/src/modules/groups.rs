@@ -11,6 +11,9 @@
 //! | `seats` | the membership and the bookmark of one user for one room |
 //! | `welcome` | what an invitation gives a new user |
 //!
+//! The rooms of a group become real affiliations and bookmarks. They are marked, and only marked ones
+//! end with the group.
+//!
 //! A change only notes in the *backlog* whom it may concern. Each entry is then compared with the
 //! present settings, so the order of changes does not matter. One command works off a limited part of
 //! the backlog, and ticks continue.

@@ -4,6 +4,9 @@
 //! knows nothing of Jitsi. It also runs *components*: addresses that take *commands* from participants, and send them *notices* in JSON.
 //! A refused command changes nothing.
 //!
+//! This is a module because an external component could not decide who enters or change presences, and would have to replicate its own
+//! state.
+//!
 //! | Module | Contents |
 //! |---|---|
 //! | `site` | the settings, and which domain has which service |

@@ -4,6 +4,9 @@
 //! node joins with the name of a member and another id, it replaces that member, provided that the
 //! member cannot be reached. This happens when a volume was lost, and the dead member must not stay
 //! in the cluster. The leader makes one change at a time.
+//!
+//! Members join one at a time, so growth never lowers the number of failures that the cluster
+//! survives. They leave in one joint change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -5,6 +5,9 @@
 //!
 //! The first index of the new cluster is far above all that the former cluster can have reached. So log entries, roster
 //! versions and digests of the two clusters cannot be confused.
+//!
+//! A cluster that is recovered from a survivor keeps its id, and shuts out the lost members until they discard their data.
+//! A cluster that is restored from a backup has a new id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
