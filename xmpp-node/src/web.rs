@@ -27,6 +27,7 @@ use xmpp_web::{About, Site, Visitor, live};
 use self::overview::Figures;
 use self::traffic::Traffic;
 use crate::node::Node;
+use crate::replication::consensus::Vacancy;
 use crate::runtime::ticks;
 
 /// Name, version and menu of the site.
@@ -78,8 +79,16 @@ impl Pages {
     pub(crate) async fn follow(self: Arc<Self>) {
         let mut leadership = self.node.consensus.leadership();
         let mut tick = ticks::every(PERIOD);
+        let mut noted = None;
         loop {
-            leadership.mark_unchanged();
+            let vacancy = leadership.borrow_and_update().vacancy;
+            if std::mem::replace(&mut noted, vacancy) != vacancy
+                && let Some(Vacancy { from, to }) = vacancy
+            {
+                let period = from.into_std()..to.into_std();
+                self.traffic().elected(period, Instant::now(), now());
+            }
+
             let led = self.node.leader().is_some();
             self.traffic().led(led, Instant::now(), now());
             tokio::select! {

@@ -191,6 +191,17 @@ pub struct Leadership {
     pub term: u64,
     /// The role of this node.
     pub role: NodeRole,
+    /// The last change of leader. A receiver may miss the time without a leader, but not this.
+    pub vacancy: Option<Vacancy>,
+}
+
+/// The time between two leaders.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Vacancy {
+    /// The last contact with the former leader. At rest, it may have led until its next heartbeat was due.
+    pub from: Instant,
+    /// When this node learned of the next leader.
+    pub to: Instant,
 }
 
 /// This node's part in the group. See the module documentation.
@@ -328,6 +339,7 @@ impl Consensus {
             leader: None,
             term: 0,
             role: NodeRole::Learner,
+            vacancy: None,
         });
         let process = u64::from_le_bytes(sealing::random()?);
         let runs = Runs::open(dir, local.id);

@@ -3,6 +3,7 @@
 //! All functions are pure: times and numbers are arguments. Bounds: 300 samples, 64 periods.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use maud::{Markup, html};
@@ -41,19 +42,40 @@ impl Traffic {
         let open = self.gaps.back_mut().filter(|gap| gap.to.is_none());
         match (led, open) {
             (true, Some(gap)) => gap.to = Some(now),
-            (false, None) if self.led => {
-                if self.gaps.len() >= GAPS {
-                    self.gaps.pop_front();
-                }
-                self.gaps.push_back(Gap {
-                    from: now,
-                    at,
-                    to: None,
-                });
-            }
+            (false, None) if self.led => self.push(Gap {
+                from: now,
+                at,
+                to: None,
+            }),
             _ => {}
         }
         self.led |= led;
+    }
+
+    /// Notes the period between two leaders, which may be too short for [`Self::led`] to see.
+    /// `at` is `now` by the system's clock.
+    pub(super) fn elected(&mut self, period: Range<Instant>, now: Instant, at: Timestamp) {
+        // This replaces the part of the period that was seen.
+        self.gaps.retain(|gap| gap.from < period.start);
+        if let Some(earlier) = self.gaps.back_mut().filter(|gap| gap.to.is_none()) {
+            earlier.to = Some(period.end);
+            return;
+        }
+
+        let ago = now.saturating_duration_since(period.start).as_millis();
+        let ago = u64::try_from(ago).unwrap_or(u64::MAX);
+        self.push(Gap {
+            from: period.start,
+            at: Timestamp::from_unix_ms(at.unix_ms().saturating_sub(ago)),
+            to: Some(period.end),
+        });
+    }
+
+    fn push(&mut self, gap: Gap) {
+        if self.gaps.len() >= GAPS {
+            self.gaps.pop_front();
+        }
+        self.gaps.push_back(gap);
     }
 
     /// Notes the number of stanzas accepted so far. Call it each second.
@@ -173,6 +195,28 @@ mod tests {
         assert!(html.contains("<strong>34 ms</strong>"), "{html}");
         traffic.sample(0, lost + WINDOW);
         assert!(traffic.longest(lost + WINDOW).is_none());
+    }
+
+    #[test]
+    fn an_election_is_one_whole_gap_however_much_of_it_was_seen() {
+        let start = Instant::now();
+        let ms = |after| start + Duration::from_millis(after);
+        let at = |after: u64| Timestamp::from_unix_ms(1_000_000 + after);
+        for (seen_at, begins, lasts) in [(None, 100, 50), (Some(140), 100, 50), (Some(80), 80, 70)]
+        {
+            let mut traffic = Traffic::default();
+            traffic.led(true, start, at(0));
+            if let Some(seen) = seen_at {
+                traffic.led(false, ms(seen), at(seen));
+            }
+
+            traffic.elected(ms(100)..ms(150), ms(400), at(400));
+            traffic.led(true, ms(400), at(400));
+
+            let expected = Some((at(begins), Duration::from_millis(lasts)));
+            assert_eq!(traffic.longest(ms(500)), expected, "{seen_at:?}");
+            assert_eq!(traffic.gaps.len(), 1, "{seen_at:?}");
+        }
     }
 
     #[test]

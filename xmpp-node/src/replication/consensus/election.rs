@@ -54,7 +54,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let (mut since, mut chance) = (Instant::now(), random.f64());
     let mut led = consensus.own_vote().leader_id().term;
     loop {
-        let Leadership { leader, term, role } = *leadership.borrow_and_update();
+        let Leadership {
+            leader, term, role, ..
+        } = *leadership.borrow_and_update();
         if leader.is_some() {
             led = term;
         }

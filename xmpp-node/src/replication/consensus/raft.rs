@@ -10,10 +10,11 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::metrics::RaftServerMetrics;
 use openraft::{Config, ServerState, SnapshotPolicy};
+use tokio::time::Instant;
 use xmpp_node_api::status::NodeRole;
 
 use super::types::{Member, TypeConfig};
-use super::{Consensus, Leadership, Timing};
+use super::{Consensus, Leadership, Timing, Vacancy};
 
 /// The last entries of a snapshot, which the log keeps for members that are a little behind. So many are purged at once.
 pub(super) const KEPT_ENTRIES: u64 = 256;
@@ -23,13 +24,16 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
     let mut metrics = consensus.raft.server_metrics();
     let mut moved = consensus.member_reports.moved();
     let mut resigned = consensus.resigned.subscribe();
+    let mut vacant_since = None;
     loop {
+        let before = *consensus.leadership.borrow();
         let seen = without_contact(&metrics.borrow_watched());
         let (mut now, members) = {
             let now = Leadership {
                 leader: seen.current_leader,
                 term: seen.vote.leader_id().term,
                 role: role(seen.state),
+                vacancy: before.vacancy,
             };
             let members = seen.membership_config.nodes();
             let others = members.filter(|(id, _)| **id != consensus.local.id);
@@ -45,13 +49,19 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
         consensus.matched.set_voters(consensus.voters());
         // This node may now be a follower, or a majority by itself.
         consensus.log.hurry();
-        consensus.leadership.send_if_modified(|known| {
-            let before = std::mem::replace(known, now);
-            if now.leader.is_some() && (before.leader, before.term) != (now.leader, now.term) {
-                consensus.metrics.leader_changes.inc();
-            }
-            before != now
-        });
+
+        let is_changed = (before.leader, before.term) != (now.leader, now.term);
+        if is_changed && before.leader.is_some() {
+            vacant_since = consensus.contact.heard_at();
+        }
+        if is_changed && now.leader.is_some() {
+            consensus.metrics.leader_changes.inc();
+            let to = Instant::now();
+            now.vacancy = vacant_since.take().map(|from| Vacancy { from, to });
+        }
+        consensus
+            .leadership
+            .send_if_modified(|known| std::mem::replace(known, now) != now);
 
         let changed = async {
             while without_contact(&metrics.borrow_watched()) == seen {
