@@ -80,6 +80,8 @@ async def test_any_member_continues_a_chain_and_its_restore_has_no_erased_data(c
         await aside(host.start)
         done = await aside(host.run, host.binaries / "xmpp", "--socket", host.socket, "restore", tmp_path, "--identity", key, "--progress")
         assert done.returncode == 0 and "restoring the backup: " in done.stderr, done
+        monitored = host.status()["backups"]
+        assert (monitored["max_age_seconds"], monitored["failed"], monitored.get("last_success")) == (36 * 3600, False, None)
         assert await archive(await twin.login(users[1], host)) == sent
         assert not {it.partition("@")[0] for it in leavers} & {it["name"] for it in host.xmpp("user", "list")}
         await eventually(lambda: not twin.with_text("unforgettable"), "the erased text is in no file")
@@ -111,6 +113,7 @@ def test_a_restore_lists_the_accounts_that_can_log_in(cluster: StoreCluster, tmp
         empty.start()
         command = ["--socket", empty.socket, "restore", file, "--identity", cluster.directory / "key"]
         said = empty.run(empty.binaries / "xmpp", *command, XMPP_BACKUP_REPORT=str(report)).stdout
+        assert "backups" not in empty.status(), "a single file is no sign of a schedule"
     assert "1 web administrator(s):\n    former\n" in said and enabled in said and disabled not in said, said
     assert "1 web administrator(s) (former)" in report.read_text()
 

@@ -27,6 +27,9 @@ pub struct BackupResults {
 }
 
 impl BackupResults {
+    /// The maximum age unless a report names another: a nightly backup may be half a day late.
+    pub const DEFAULT_MAX_AGE_SECONDS: u32 = 36 * 3600;
+
     /// The time by which the next backup must succeed. `None` if backups are not monitored.
     #[must_use]
     pub fn deadline(&self) -> Option<Timestamp> {

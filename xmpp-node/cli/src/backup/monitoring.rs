@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_node_api::admin::Request;
+use xmpp_node_api::status::BackupResults;
 use xmpp_node_api::time::parse_duration;
 use xmpp_node_client::admin::AdminClient;
 
@@ -59,4 +60,15 @@ pub(super) async fn report(
     };
     // Releases up to 0.4 do not know the request. A lost report shows as an overdue backup.
     let _ = timeout(TIMEOUT, client.call(&request)).await;
+}
+
+/// Starts the monitoring of a restored cluster, whose schedule was probably lost with its hosts.
+/// Returns whether the node has accepted that.
+pub(super) async fn expect_backups(client: &AdminClient) -> bool {
+    let request = Request::ReportBackup {
+        stored: false,
+        scheduled: false,
+        max_age_seconds: Some(BackupResults::DEFAULT_MAX_AGE_SECONDS),
+    };
+    matches!(timeout(TIMEOUT, client.call(&request)).await, Ok(Ok(_)))
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
+use xmpp_doctor::Platform;
 use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::status::{NodeRole, StoreBackend};
@@ -22,7 +23,7 @@ use self::sending::Ready;
 use super::place::Source;
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
-use super::{Shown, Warning, blocking, chain, set};
+use super::{Shown, Warning, blocking, chain, monitoring, set};
 use crate::home::cluster_file::ClusterFile;
 use crate::home::node_file::NodeFile;
 use crate::managed;
@@ -123,6 +124,9 @@ impl RestoreCommand {
             return Err(Failure::refused(problem, &doubt.fix));
         }
         let (place, meter) = (chosen.place.to_string(), Meter::new(self.progress, output));
+        // A directory or bucket holds a series of backups. On Kubernetes, the operator monitors them.
+        let had_schedule =
+            Platform::current() == Platform::Hosts && place != self.source.place.to_string();
         let (with, counter) = (self.open, meter.clone());
         let ready = blocking(move || Ready::open(chosen, &with, &counter)).await?;
         let contents = ready.newest.contents.clone();
@@ -171,6 +175,11 @@ impl RestoreCommand {
         match Usable::of(&client).await {
             Ok(accounts) => shown.usable_accounts = Some(accounts),
             Err(warning) => shown.warnings.push(warning),
+        }
+        if had_schedule && monitoring::expect_backups(&client).await {
+            step(
+                "Note: the doctor and the alerts warn unless this cluster makes a backup within 36 hours",
+            );
         }
         shown.place = Some(place);
         shown.report();

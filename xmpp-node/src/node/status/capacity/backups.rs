@@ -55,12 +55,10 @@ fn updated(
         first_reported: before.map_or(now, |it| it.first_reported),
         last_success: stored.then_some(now).or_else(|| before?.last_success),
         failed: !stored && (scheduled || before.is_some_and(|it| it.failed)),
-        max_age_seconds: max_age_seconds.or_else(|| scheduled.then_some(DEFAULT_MAX_AGE_SECONDS)),
+        max_age_seconds: max_age_seconds
+            .or_else(|| scheduled.then_some(BackupResults::DEFAULT_MAX_AGE_SECONDS)),
     }
 }
-
-/// A nightly backup may be half a day late.
-const DEFAULT_MAX_AGE_SECONDS: u32 = 36 * 3600;
 
 #[cfg(test)]
 mod tests {
