@@ -177,7 +177,10 @@ fn restore_if_interrupted(shown: &Termios) {
 /// Asks the user to type `word`, which needs a terminal. Elsewhere the user must pass `flag`.
 pub(super) fn confirmed(warning: &str, word: &str, flag: &str) -> Result<(), Failure> {
     if !std::io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!("{warning}. To confirm, add {flag}")));
+        return Err(Failure::Misuse {
+            message: format!("{warning}. To confirm, add {flag}"),
+            fix: format!("add {flag}, or run the command in a terminal"),
+        });
     }
     say(format_args!("{warning}. Type {word} to continue: "));
     let mut line = String::new();
