@@ -33,6 +33,7 @@ mod tests {
             ),
             ("https://a.test", Some(("a.test", 443))),
             ("https://192.0.2.1:5443", None),
+            ("https://[2001:db8::1]:5443", None),
             ("http://a.test:5443", None),
         ] {
             assert_eq!(

@@ -12,7 +12,6 @@ mod port;
 mod status;
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +19,7 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, upload};
 use xmpp_core::router::Router;
+use xmpp_doctor::records::https_host;
 
 pub(crate) use self::ca::new_account_key;
 pub(crate) use self::port::PortErrors;
@@ -121,29 +121,6 @@ fn is_of_jitsi(router: &Router, name: &str) -> bool {
 fn public_hosts(router: &Router) -> impl Iterator<Item = String> {
     let for_files = upload::uploads(router).settings().map(|it| it.url.as_str());
     let urls = [for_files, invitations::table(router).url.as_deref()];
-    urls.into_iter().flatten().filter_map(https_host)
-}
-
-fn https_host(url: &str) -> Option<String> {
-    let host = url.strip_prefix("https://")?.split(['/', ':']).next()?;
-    let is_name = !host.starts_with('[') && host.parse::<IpAddr>().is_err();
-    is_name.then(|| host.to_ascii_lowercase())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::https_host;
-
-    #[test]
-    fn only_a_name_in_an_https_url_needs_a_certificate() {
-        for (url, expected) in [
-            ("https://chat.a.test:5443/files", Some("chat.a.test")),
-            ("https://a.test", Some("a.test")),
-            ("https://192.0.2.1:5443", None),
-            ("https://[2001:db8::1]:5443", None),
-            ("http://a.test", None),
-        ] {
-            assert_eq!(https_host(url).as_deref(), expected, "{url}");
-        }
-    }
+    let hosts = urls.into_iter().flatten().filter_map(https_host);
+    hosts.map(|(host, _)| host)
 }
