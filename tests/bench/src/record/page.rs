@@ -267,7 +267,7 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
         Part::Failover => (
             "Failover",
             "The leader is killed repeatedly while six pairs of bridges on all nodes exchange messages. The result of each kill is the\n\
-             longest gap between two deliveries for any pair. Without a failure, this gap is 12 ms.",
+             longest gap between two deliveries for any pair.",
             &[],
         ),
         Part::Scale => (
