@@ -199,9 +199,10 @@ def test_a_learner_that_does_not_catch_up_is_found_with_what_holds_it_up(hosts):
     joining = hosts.binaries / "xmpp", "--socket", learner.socket, "cluster", "join", leader.address
 
     def busy():
-        for _ in range(10):
-            leader.printed("callbridge add cb1")
-            leader.printed("callbridge remove cb1")
+        # It must lack more than 128 entries. A process for each would be too slow on a busy machine.
+        for _ in range(20):
+            leader.ask("put_bridge", {"name": "cb1"})
+            leader.ask("remove_bridge", {"name": "cb1"})
         peers = leader.status()["peers"]
         return any(peer["name"] == learner.name and peer["caught_up"] is False for peer in peers)
 
