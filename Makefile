@@ -44,16 +44,14 @@ interop-slow: ## run the slow tests with third-party software; needs traefik and
 	-@scripts/setup base interop slow
 	@scripts/require test && scripts/claim && PYTEST_ADDOPTS='-m slow' scripts/test interop
 
-conformance: ## compare component streams, chat, rooms and app flows of this server, Prosody and ejabberd, and write docs/reference/conformance.md
+conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write docs/reference/conformance.md
+	@scripts/setup base interop conformance
 	@scripts/require test && scripts/claim && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
-	python3 tests/conformance/record_flows.py
-	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
-		-m pytest -p no:cacheprovider -q tests/interop/test_daily_flows.py
 	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q --tb=no tests/interop --prosody
 
-fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer; needs rustup
+fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer
 	@scripts/require && scripts/fuzz $(ARGS)
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest

@@ -4,7 +4,7 @@
     compare.py BINARIES [TABLE...]
 
 BINARIES is the directory with xmpp, xmpp-node and callbridge. The tables are `Chat` and `Components`. It needs ports of loopback, root
-for ejabberd, and from Debian: prosody prosody-modules lua-dbi-sqlite3 ejabberd erlang-p1-sqlite3
+for ejabberd, and the packages of `scripts/setup interop conformance`.
 """
 
 import re

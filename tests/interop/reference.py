@@ -28,7 +28,7 @@ class Prosody:
     def __init__(self, directory: Path, binaries: Path, port: int) -> None:
         self.directory, self.binaries, self.killed = directory, binaries, False
         self.client, self.websocket = ("127.0.0.1", port), ("127.0.0.1", port + 1)
-        self.nodes = [self] * 3
+        self.nodes, self.log = [self] * 3, directory / "prosody.log"
         authority = Authority(directory)
         self.ca = str(authority.certificate)
         certificate, key = authority.issue(DOMAIN, f"DNS:{DOMAIN},DNS:{self.guest_domain},IP:127.0.0.1")
@@ -38,7 +38,7 @@ class Prosody:
 run_as_root = true
 data_path = "{directory}"
 certificates = "{directory}"
-log = {{ info = "{directory}/prosody.log" }}
+log = {{ info = "{self.log}" }}
 interfaces = {{ "127.0.0.1" }}
 c2s_ports = {{ {port} }}
 https_interfaces = {{ "127.0.0.1" }}
@@ -95,7 +95,8 @@ class Comparison:
         self.rows: list[str] = []
 
     def pytest_runtest_makereport(self, item: pytest.Function, call: pytest.CallInfo) -> None:
-        if call.when != "call":
+        # An AttributeError says that the class above lacks something, and nothing about Prosody. The run then fails.
+        if call.when != "call" or (call.excinfo is not None and call.excinfo.errisinstance(AttributeError)):
             return
         judge = item.get_closest_marker("judge")
         outcome = "the same" if call.excinfo is None else "same, until the server is killed" if item.funcargs["cluster"].killed else "differs"
@@ -105,5 +106,5 @@ class Comparison:
         if len(self.rows) == session.testscollected and not session.config.option.keyword:
             before, _, rest = PAGE.read_text().partition(BEGIN)
             head = f"\n| Client | Test (this server passes all) | Prosody {debian('prosody')} |\n|---|---|---|\n"
-            PAGE.write_text(f"{before}{BEGIN}{head}{''.join(self.rows)}\n{rest[rest.index(END):]}")
+            PAGE.write_text(f"{before}{BEGIN}{head}{''.join(sorted(self.rows))}\n{rest[rest.index(END):]}")
             session.exitstatus = pytest.ExitCode.OK

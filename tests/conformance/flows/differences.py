@@ -138,5 +138,5 @@ def check(ours: Transcript) -> list[str]:
     """The problems of this transcript, compared with the recorded ones."""
     peers = [read(RECORDED / f"{it}.txt") for it in PEERS]
     if any(list(it) != list(ours) for it in peers):
-        return ["the recordings have other steps than the flows: run `make conformance`"]
+        return ["the recordings have other steps than the flows: run tests/conformance/record_flows.py"]
     return problems(list(compare(ours, *peers)), reasons(PAGE.read_text()))
