@@ -46,7 +46,7 @@ def pinned(package, folder):
 
 def debian(package):
     done = subprocess.run(["dpkg-query", "-W", "-f", "${Version}", package], capture_output=True, text=True)
-    return done.stdout.split("-")[0].split("+")[0] if done.returncode == 0 else "of the system"
+    return done.stdout.split(":")[-1].split("-")[0].split("+")[0] if done.returncode == 0 else "of the system"
 
 
 #: Software: version, language, what it is and does here.
@@ -88,7 +88,7 @@ JUDGES = {
         lambda: f"{debian('prosody')} and {debian('ejabberd')}", "Lua, Erlang", "federation in both directions, with cut links and failing nodes"
     ),
     "OpenLDAP": (lambda: debian("slapd"), "C", "password verification and groups, including LDAP crashes and hangs during logins"),
-    "Samba": (lambda: debian("samba").split(":")[-1], "C", "Active Directory: nested, primary and large groups, certificates, and a silent domain controller"),
+    "Samba": (lambda: debian("samba"), "C", "Active Directory: nested, primary and large groups, certificates, and a silent domain controller"),
     "oidc-provider": (lambda: npm("oidc-provider", "oidc"), "JavaScript", "OpenID Connect tokens, key rotation and a provider outage"),
     "keepalived": (lambda: debian("keepalived"), "C", "moves a floating address when a node is killed, stops, goes silent or is cut off"),
     "HAProxy": (lambda: debian("haproxy"), "C", "failover from an unresponsive node for clients that send no pings; PROXY protocol versions 1 and 2"),
