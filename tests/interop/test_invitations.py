@@ -384,3 +384,16 @@ def test_an_admitted_node_becomes_a_voter_although_its_request_has_failed(site: 
     site.do(1, "enable")
     with forwarded(closed, site.at(2, 7222)):
         wait_until(lambda: site.do(2, "status")["role"] == "follower", "the node votes", within=3 * CEILING)
+
+
+def test_the_advice_leads_from_a_mistaken_init_to_a_restore(site: Site) -> None:
+    site.do(1, "init", DOMAIN)
+    restore = "restore", str(site.directory)
+
+    assert "`xmpp reset` and `xmpp init <domain> --for-restore`" in site.refused(1, *restore)
+    assert "this is the only member" in site.refused(1, "reset")
+    site.do(1, "reset", "--force", "--yes")
+    assert "`xmpp init <domain> --for-restore`" in site.refused(1, *restore)
+
+    site.do(1, "init", DOMAIN, "--for-restore")
+    assert "no backup was found" in site.refused(1, *restore)

@@ -28,10 +28,12 @@ impl ResetCommand {
             None => None,
         };
         let shown = name.as_deref().unwrap_or("this node");
-        let others = match process::holder(home)? {
-            Some(_) => enable::client(home).status().await?.peers.len(),
-            None => 0,
+        // Only a running node knows its peers.
+        let peers = match process::holder(home)? {
+            Some(_) => Some(enable::client(home).status().await?.peers.len()),
+            None => None,
         };
+        let others = peers.unwrap_or(0);
         let has_store =
             std::fs::read_dir(home.state()?.join(STORE)).is_ok_and(|mut it| it.next().is_some());
         if has_store && !self.force {
@@ -39,8 +41,15 @@ impl ResetCommand {
                 format!(
                     "{shown} may have the last complete copy of the store (message history, keys and files)"
                 ),
-                "use `xmpp cluster remove`, which checks for other copies first. Alternatively, add --force after `xmpp store show` \
-                 reports \"complete\" for the other members",
+                match peers {
+                    Some(0) => {
+                        "this is the only member, so make a backup if you need its data; then add --force"
+                    }
+                    _ => {
+                        "use `xmpp cluster remove`, which checks for other copies first. Alternatively, add --force after `xmpp store show` \
+                 reports \"complete\" for the other members"
+                    }
+                },
             ));
         }
         if others > 0 && !self.force {

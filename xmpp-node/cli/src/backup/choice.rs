@@ -1,4 +1,4 @@
-//! Chooses the backup that a folder or bucket stands for. Pure.
+//! Chooses the backup that a folder or bucket stands for.
 //!
 //! The newest name is not always the backup that somebody wants. A cluster that was started empty in the place of a lost one
 //! writes newer backups without any data, and a clock that was once ahead has left old backups with new dates.
@@ -9,6 +9,7 @@ use xmpp_node_api::time::Timestamp;
 
 use super::Warning;
 use super::dated::{self, Dated};
+use crate::managed;
 
 /// The chosen backup.
 #[derive(Debug)]
@@ -43,9 +44,11 @@ pub(super) fn choose<'a>(
                 newest.len(),
                 dated::listed(&newest)
             ),
-            fix: "specify one backup, or pass --cluster with the cluster ID from the end of a backup's file name. To inspect a \
-            backup, run `xmpp backup show`"
-                .to_owned(),
+            fix: managed::either(
+                "specify one backup, or pass --cluster with the cluster ID from the end of a backup's file name. To inspect a \
+                 backup, run `xmpp backup show`",
+                "to restore one of them, set spec.restoreFrom.name of XmppCluster <cluster> to its name",
+            ),
         });
     }
     // A single backup leaves nothing to choose, whatever its date is.

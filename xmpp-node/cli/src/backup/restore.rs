@@ -93,7 +93,13 @@ impl RestoreCommand {
     pub(crate) async fn execute(self, target: &Target, output: Output) -> Result<Answer, Failure> {
         let mut has_own_ca = false;
         if let Some(home) = target.set_up() {
-            ClusterFile::read_enabled(&home)?;
+            if !ClusterFile::read(&home)?.clustered {
+                return Err(Failure::refused(
+                    "clustering is not enabled",
+                    "prepare this node with `xmpp init <domain> --for-restore`; in a manual setup, run \
+                     `xmpp disable`, `xmpp cluster enable` and `xmpp enable`",
+                ));
+            }
             has_own_ca = NodeFile::open_or_new(&home)?.has("cluster", "ca_dir");
         }
         let next = managed::either(
@@ -112,7 +118,7 @@ impl RestoreCommand {
                 "this node already has data, which is never overwritten",
                 managed::either(
                     "restore on an empty node; to empty this node, save its queued stanzas with \
-                     `xmpp rescue <file>`, then run `xmpp reset`",
+                     `xmpp rescue <file>`, then run `xmpp reset` and `xmpp init <domain> --for-restore`",
                     "restore into a new XmppCluster with spec.restoreFrom",
                 ),
             ));
