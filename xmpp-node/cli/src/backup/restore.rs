@@ -96,8 +96,11 @@ impl RestoreCommand {
             if !ClusterFile::read(&home)?.clustered {
                 return Err(Failure::refused(
                     "clustering is not enabled",
-                    "prepare this node with `xmpp init <domain> --for-restore`; in a manual setup, run \
-                     `xmpp disable`, `xmpp cluster enable` and `xmpp enable`",
+                    managed::either(
+                        "prepare this node with `xmpp init <domain> --for-restore`; in a manual setup, run \
+                         `xmpp disable`, `xmpp cluster enable` and `xmpp enable`",
+                        "restore into a new XmppCluster with spec.restoreFrom",
+                    ),
                 ));
             }
             has_own_ca = NodeFile::open_or_new(&home)?.has("cluster", "ca_dir");
