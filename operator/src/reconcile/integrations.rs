@@ -3,6 +3,8 @@
 //!
 //! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the reconciliation.
 
+use serde_json::Value;
+
 use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::build::{Integration, integrations};
@@ -18,7 +20,7 @@ pub(super) struct IntegrationsResult {
     pub(super) refused: Option<(String, String)>,
     /// What cert-manager says about a certificate that is not issued yet.
     pub(super) certificate: Option<String>,
-    /// What Gateways say about the route, if the spec asks for one.
+    /// What controllers say about the route or the Ingress, if the spec asks for one.
     pub(super) route: Option<Verdict>,
 }
 
@@ -36,7 +38,7 @@ impl Reconciler {
             std::mem::take(&mut memory.absent_integrations)
         });
         let mut gone = looked.clone();
-        let (mut found_route, mut found_policy) = (None, None);
+        let (mut found_ingress, mut found_route, mut found_policy) = (None, None, None);
         for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
             let Some(field) = one.field.filter(|_| !cluster.withholds(one.kind)) else {
                 if !looked.contains(one.kind) {
@@ -54,6 +56,7 @@ impl Reconciler {
                 Ok(found) if one.kind == "Certificate" => {
                     result.certificate = found.as_ref().and_then(said);
                 }
+                Ok(found) if one.kind == "Ingress" => found_ingress = found.map(|it| it.0),
                 Ok(found) if one.kind == "HTTPRoute" => found_route = found.map(|it| it.0),
                 Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found.map(|it| it.0),
                 Ok(_) => {}
@@ -72,7 +75,27 @@ impl Reconciler {
             .and_then(|it| it.http_route.as_ref())
             .filter(|_| !cluster.withholds("HTTPRoute"));
         result.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
+        if result.route.is_none() {
+            result.route = self.judge_ingress(cluster, found_ingress.as_ref()).await?;
+        }
         Ok(result)
+    }
+
+    /// Only an Ingress with its own certificate is judged: trial clusters get one by default, and often have no controller.
+    async fn judge_ingress(
+        &self,
+        cluster: &Cluster,
+        ingress: Option<&Value>,
+    ) -> Result<Option<Verdict>, ApiError> {
+        let asked = cluster.spec.web_socket().and_then(|it| it.ingress.as_ref());
+        let name = asked.and_then(|it| it.tls_secret_name.as_deref());
+        let Some(name) = name.filter(|_| !cluster.withholds("Ingress")) else {
+            return Ok(None);
+        };
+
+        let namespace = &cluster.names.namespace;
+        let secret = self.access.find("Secret", namespace, name).await?;
+        Ok(Some(route::of_ingress(ingress, name, secret.is_some())))
     }
 
     /// Applies an object, and returns it as it was before.

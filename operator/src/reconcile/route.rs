@@ -1,4 +1,4 @@
-//! Reads what Gateways say of the route for browsers and of its TLS policy, for the condition `RouteReady`. Pure.
+//! Reads what controllers say of the Ingress for browsers, or of the route and its TLS policy, for the condition `RouteReady`. Pure.
 
 use serde_json::Value;
 
@@ -44,6 +44,42 @@ pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Verdict {
             "Accepted",
             "every Gateway has accepted the route".to_owned(),
         ),
+    }
+}
+
+/// The condition for an Ingress as it was found, and for the Secret with its certificate.
+pub(super) fn of_ingress(ingress: Option<&Value>, secret: &str, has_secret: bool) -> Verdict {
+    let addresses = ingress.map(|it| &it["status"]["loadBalancer"]["ingress"]);
+    let has_address = addresses.is_some_and(|it| list(it).next().is_some());
+
+    let (holds, reason, message) = match (has_secret, has_address) {
+        (false, _) => (
+            Some(false),
+            "SecretMissing",
+            format!(
+                "spec.clients.webSocket.ingress.tlsSecretName: Secret {secret} does not exist: create it with \
+                 `kubectl create secret tls`, or wait until cert-manager has issued it"
+            ),
+        ),
+        (true, false) => (
+            None,
+            "Pending",
+            "the Ingress has no address yet: check that an ingress controller is running, and that \
+             spec.clients.webSocket.ingress.className names its class"
+                .to_owned(),
+        ),
+        (true, true) => (
+            Some(true),
+            "Accepted",
+            "the Ingress has an address and a certificate".to_owned(),
+        ),
+    };
+
+    Verdict {
+        kind: KIND,
+        holds,
+        reason: reason.to_owned(),
+        message,
     }
 }
 
@@ -102,6 +138,21 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_ingress_needs_its_secret_and_an_address() {
+        let with = |addresses| json!({ "status": { "loadBalancer": { "ingress": addresses } } });
+        let (served, unserved) = (with(json!([{ "ip": "192.0.2.1" }])), with(json!([])));
+        for (ingress, has_secret, holds, reason) in [
+            (Some(&served), true, Some(true), "Accepted"),
+            (Some(&served), false, Some(false), "SecretMissing"),
+            (Some(&unserved), true, None, "Pending"),
+            (None, true, None, "Pending"),
+        ] {
+            let told = of_ingress(ingress, "chat-tls", has_secret);
+            assert_eq!((told.holds, &*told.reason), (holds, reason), "{ingress:?}");
+        }
+    }
 
     #[test]
     fn the_condition_follows_what_gateways_say_of_the_present_generation() {

@@ -139,3 +139,20 @@ def test_what_is_no_longer_asked_for_goes(bed: Bed, cluster: Cluster) -> None:
         "the records are gone",
         within=EFFECT,
     )
+
+
+def test_an_ingress_names_its_missing_certificate_and_address(bed: Bed, cluster: Cluster) -> None:
+    def has_reason(reason: str) -> None:
+        cluster.wake_operator()
+        eventually(lambda: cluster.condition("RouteReady")["reason"] == reason, f"the condition says {reason}", within=EFFECT)
+
+    where = "--namespace", cluster.namespace
+    cluster.change(clients={"enabled": True, "webSocket": {"enabled": True, "httpRoute": None, "ingress": {"tlsSecretName": "chat-tls"}}})
+    has_reason("SecretMissing")
+
+    bed.kubectl("create", "secret", "generic", "chat-tls", *where)
+    has_reason("Pending")
+
+    status = json.dumps({"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}})
+    bed.kubectl("patch", "ingress", "xmpp-websocket", *where, "--subresource=status", "--type=merge", "--patch", status)
+    has_reason("Accepted")

@@ -140,7 +140,7 @@ fn fix(kind: &str) -> &'static str {
          <bridge>`"
         }
         "UsersReady" => "fix the usersFrom Secret; the change takes effect immediately",
-        "RouteReady" => "fix spec.clients.webSocket or the Gateway",
+        "RouteReady" => "fix spec.clients.webSocket, or the Secret or Gateway that it names",
         "Conflict" => "stop the program named in the message from modifying the object",
         "VolumesReady" => "fix the PersistentVolumeClaim or its StorageClass",
         "MembersSpread" => "move a member to another Kubernetes node",
