@@ -2,12 +2,13 @@
 
 import asyncio
 from collections.abc import Iterator
+from contextlib import suppress
 
 import pytest
 
 from federated import MUC, RELEASES, World, befriend, enter, new_room, world_of
 from person import PATIENCE, Person
-from raw_client.protocol import shown
+from raw_client.protocol import PING, shown
 from sites import S2S, PrivateProsody
 from waiting import eventually, wait_until
 
@@ -28,6 +29,10 @@ async def in_remote_room(world: World, peer: str) -> tuple[Person, Person, str]:
     """Ann is at the cluster of one node, and Bob owns the room."""
     ann, bob = await world.namesakes("twin", peer)
     room = await new_room(bob)
+    # An earlier test may have cut its stream unnoticed. ejabberd then loses the next answer.
+    with suppress(AssertionError):
+        await ann.ask("get", f"<ping xmlns='{PING}'/>", bob.site.rooms, within=5)
+
     assert (await enter(ann, room, "ann")).get("type") is None
     return ann, bob, room
 
