@@ -13,7 +13,7 @@ help: ## this list
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/require && scripts/claim
-	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 270 crates: 4 to 5 minutes on two cores, this once' >&2
+	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
 	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
@@ -79,8 +79,8 @@ packages: ## write everything that a release consists of to target/packages; XMP
 man: release ## write manual pages and shell completions to target/man and target/completions
 	scripts/pages $(TARGET) $(TARGET)/release
 
-verify: ## check format, lints, documentation, dependencies and files; changes nothing
-	@scripts/require python && scripts/claim && scripts/verify
+verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
+	@scripts/require python && scripts/claim && scripts/verify $(ARGS)
 
 fix: ## correct what `make verify` can correct, and write the generated documents
 	@scripts/require python && scripts/claim && scripts/fix

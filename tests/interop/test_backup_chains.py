@@ -203,6 +203,7 @@ def test_a_damaged_single_backup_in_a_bucket_does_not_count(cluster: StoreCluste
     assert code == 0 and good in objects and "cannot be restored" in said["warnings"][0]["problem"], said
 
 
+@pytest.mark.slow
 def test_another_key_or_passphrase_begins_a_new_chain(cluster: StoreCluster, tmp_path: Path) -> None:
     host = cluster.nodes[0]
     other = host.xmpp("backup", "key", tmp_path / "other.key")["recipient"]

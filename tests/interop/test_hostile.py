@@ -11,6 +11,8 @@ import ssl
 import time
 from contextlib import asynccontextmanager
 
+import pytest
+
 from harness import CEILING, eventually
 from raw_client.protocol import Ended, body, header, stanza_error
 from raw_client.stream import Stream
@@ -121,6 +123,7 @@ GARBAGE = [
 CONFIDENTIAL_GARBAGE = [b"", os.urandom(5000), b"<" * 5000, header("cb1.example.test").encode(), b"<?xml version='1.0'"]
 
 
+@pytest.mark.slow
 async def test_ten_thousand_connections_of_garbage_leave_no_trace(cluster):
     leader, _ = await cluster.whole()
     context = careless()

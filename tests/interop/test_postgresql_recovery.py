@@ -143,6 +143,7 @@ async def test_another_schema_of_the_same_database_gets_a_copy(cluster: StoreClu
     assert await history(cluster, ann) == ["moved"] and not stored(server, "moved")
 
 
+@pytest.mark.slow
 async def test_a_former_primary_gives_no_partial_history(cluster: StoreCluster, server: Postgres) -> None:
     with postgres(server.port + 1) as standby:
         standby.crash()

@@ -282,6 +282,7 @@ def test_a_web_identity_is_exchanged_for_keys(cluster: Cluster, seal: str, tmp_p
     assert signed and all("Credential=lent/" in headers["Authorization"] for *_, headers in signed)
 
 
+@pytest.mark.slow
 async def test_a_large_backup_goes_in_parts_and_age_opens_it(harness: Harness, seal: str, tmp_path: Path) -> None:
     need("age")
     async with harness.node() as node:

@@ -305,6 +305,7 @@ async def test_the_log_is_filtered_exported_and_cleared(cluster):
 
 @pytest.mark.judge("axe-core")
 @pytest.mark.ceiling(300)
+@pytest.mark.slow
 async def test_everybody_can_use_the_pages_on_a_desk_and_on_a_phone(cluster):
     await cluster.whole()
     base = of_node(cluster, cluster.nodes[2])

@@ -12,6 +12,8 @@ from pki import Authority
 from bed import eventually
 from pods import container
 
+pytestmark = pytest.mark.slow
+
 #: From the manifest to the word of what is wrong with it, seconds: a pod may have to be tried first.
 TOLD = 90
 DOMAIN = "example.test"

@@ -11,6 +11,8 @@ from bed import Bed, eventually, run
 from chart import Operator
 from clusters import CHANGE, Cluster
 
+pytestmark = pytest.mark.slow
+
 SPEC = {"domain": "example.test", "drainSeconds": 0, "chat": {}}
 
 
@@ -115,7 +117,6 @@ def test_a_copy_waits_for_an_operator_and_then_runs_beside_its_original(bed: Bed
         assert bed.read("ingress", namespace=copy.namespace) == []
 
 
-@pytest.mark.slow
 def test_bare_volumes_of_different_ages_name_each_step_up_to_the_takeover(bed: Bed, original: Cluster, copy: Cluster) -> None:
     restore_volumes(original, copy, 0, 1)
     add_user(original, "tybalt")

@@ -19,6 +19,8 @@ from traffic import traffic
 
 from bed import COMMAND, POLLED, Bed, eventually, ready
 
+pytestmark = pytest.mark.slow
+
 MEMBERS = ["xmpp-0", "xmpp-1", "xmpp-2"]
 #: Size of the store in the slow stories.
 LARGE_MIB = int(os.environ.get("XMPP_K8S_STORE_MIB", "400"))
@@ -139,7 +141,7 @@ def is_back(cluster: Cluster, pod: str, former: str) -> bool:
 
 @pytest.mark.parametrize(
     ("mib", "stops"),
-    [(FILE_MIB, False), pytest.param(LARGE_MIB, False, marks=pytest.mark.slow), pytest.param(LARGE_MIB, True, marks=pytest.mark.slow)],
+    [(FILE_MIB, False), (LARGE_MIB, False), (LARGE_MIB, True)],
     ids=["small", "large", "large-operator-stops"],
 )
 def test_all_members_lose_their_volumes_and_nothing_is_missing(

@@ -9,6 +9,8 @@ from chart import CHART, Operator
 
 from bed import Bed, run
 
+pytestmark = pytest.mark.slow
+
 VERSION = "4.2.0"
 
 

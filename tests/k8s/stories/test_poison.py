@@ -12,6 +12,8 @@ from outside import PROGRAMS
 
 from bed import ROOT, Bed, eventually, ready
 
+pytestmark = pytest.mark.slow
+
 DOMAIN, PASSWORD, SWITCH = "example.test", "correct horse battery", "XMPP_TEST_POISON"
 PAGE = (ROOT / "docs/how-to/poison-entry.md").read_text()
 
@@ -34,7 +36,7 @@ def logged_in(cluster: Cluster, user: str) -> Iterator[Connection]:
         yield client
 
 
-@pytest.mark.parametrize("fault", ["panic", pytest.param("hang", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("fault", ["panic", "hang"])
 def test_the_documented_command_lets_all_pods_continue(bed: Bed, cluster: Cluster, fault: str) -> None:
     def halted() -> tuple[str, str] | None:
         for pod in pods:

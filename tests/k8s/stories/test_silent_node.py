@@ -15,7 +15,7 @@ from raw_client.protocol import LOST, PING, SM, Silence, iq
 
 from bed import Bed, eventually, run
 
-pytestmark = [pytest.mark.alone, pytest.mark.own("the story moves an address between Nodes")]
+pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.own("the story moves an address between Nodes")]
 
 #: An unused address in the network of the Nodes.
 BALANCER = "10.199.0.200"

@@ -216,6 +216,7 @@ def test_no_password_is_in_status_events_logs_or_the_record(bed, operator, clust
     assert "juliet" in said and not any(word in said for word in (JULIET, "angelica", "prince of cats", "wherefore"))
 
 
+@pytest.mark.slow
 def test_a_ca_that_is_missing_leaves_members_alone_and_another_one_needs_no_restart(bed, cluster, tmp_path):
     before = cluster.uids()
     cluster.change(clients={"clientCA": {"configMapRef": {"name": "people-ca"}}})
