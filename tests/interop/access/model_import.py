@@ -84,8 +84,9 @@ def _members_only(state: State, source: bool, is_confirmed: bool) -> None:
     gives_back = not source and key in state.withdrawn
     if _follows(state, key, key in hall.settings, source, gives_back and not is_confirmed):
         hall.settings ^= {key}
-        if source:
-            state.withdrawn.add(key)
+    # Also if the room was closed here first, the import remembers that its source has closed it.
+    if source and key in hall.settings:
+        state.withdrawn.add(key)
 
 
 def _readers(state: State, source: set[str], is_confirmed: bool) -> None:
