@@ -143,8 +143,9 @@ class Node(Host):
         shutil.rmtree(self.directory / "data")
 
     def resident(self) -> int:
-        """Resident memory, bytes."""
-        return int(Path(f"/proc/{self.pid}/statm").read_text().split()[1]) * resource.getpagesize()
+        """Resident memory, bytes, without the pages of the program, which the kernel loads and drops at any time."""
+        _, pages, of_files, *_ = Path(f"/proc/{self.pid}/statm").read_text().split()
+        return (int(pages) - int(of_files)) * resource.getpagesize()
 
     def sockets(self) -> int:
         """The number of open file descriptors."""

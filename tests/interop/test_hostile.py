@@ -10,6 +10,7 @@ import os
 import ssl
 import time
 from contextlib import asynccontextmanager
+from functools import partial
 
 import pytest
 
@@ -21,6 +22,8 @@ from raw_client.stream import Stream
 PATIENCE = 3.0
 #: What a node may grow by and keep, bytes: what the allocator holds back.
 SLACK = 24 << 20
+#: The most log that a node keeps with a snapshot of 16 MiB: that twice, and 8 × `limits.snapshot_log_bytes`.
+LONGEST_LOG = 96 << 20
 #: `limits.handshake_timeout` by default, and what a loaded machine may add, seconds.
 HANDSHAKE, LATE = 10, 4
 #: Where attackers come from.
@@ -319,20 +322,26 @@ async def test_a_recipient_that_never_reads_costs_its_senders_an_error_and_nobod
         assert waiting["bytes"] <= 16 << 20 and waiting["stanzas"] == 384 - len(numbers)
         first = {node.name: node.resident() for node in cluster.nodes}
         # Whoever goes on gets nothing but errors, and nothing grows any more.
-        sizes = []
         for _ in range(18):
             await flood(stream, sender.jid, deaf.jid, 128)
             more = await stream.fence(sender.jid, cluster.domain)
             assert len(more) == 128 and {stanza_error(element) for element in more} == {("resource-constraint", "wait")}
-            sizes.append({node.name: node.resident() for node in cluster.nodes})
     for name in before:
         # A queue, and what the log and the allocator keep at hand.
         grown = first[name] - before[name]
         assert grown < (96 << 20), f"{name} grew by {grown >> 20} MiB for a queue of 16"
-        # One look finds more or less of the log in memory; the most of nine, which span the time between two snapshots, is steady.
-        most = [max(size[name] for size in part) for part in (sizes[:9], sizes[9:])]
-        grown = most[1] - most[0]
-        assert grown < SLACK, f"{name} grew by {grown >> 20} MiB for 72 MiB that were refused"
+
+    # The peaks depend on when a node gets its turn for a snapshot, and on its disk. What it keeps afterwards does not.
+    def keeps_only_the_queue(node):
+        log = int(node.metric("xmpp_raft_log_bytes"))
+        assert log < LONGEST_LOG, f"the log has {log >> 20} MiB"
+        grown = node.resident() - log - before[node.name]
+        assert grown < (16 << 20) + SLACK, f"{grown >> 20} MiB beside the log, for a queue of 16"
+        return True
+
+    for node in cluster.nodes:
+        await eventually(partial(keeps_only_the_queue, node), f"{node.name} keeps nothing of 144 MiB that were refused")
+
     # It hears everything that was not answered, once it listens.
     recipient.listen()
     heard = [int((await recipient.next()).get("id")) for _ in range(384 - len(numbers))]
