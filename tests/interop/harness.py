@@ -25,14 +25,14 @@ from pathlib import Path
 from authority import Authority
 from cluster import TOLERANT, Cluster
 from foreign import need
-from node import DOMAIN, Bridge, Node
+from node import DOMAIN, Bridge, Node, contents
 from raw_client.protocol import SASL, Ended, client_header, encoded, trusting
 from raw_client.stream import Stream
 from waiting import CEILING, LOOK, eventually, wait_until
 
 __all__ = [
     "CEILING", "DOMAIN", "LOOK", "PYTHON", "SASL", "TOLERANT", "Authority", "Bridge", "Cluster", "Ended", "Harness", "Node", "Server",
-    "Stream", "client_header", "encoded", "eventually", "need", "trusting", "wait_until",
+    "Stream", "client_header", "contents", "encoded", "eventually", "need", "trusting", "wait_until",
 ]
 
 Server = Cluster | Node

@@ -39,6 +39,15 @@ class Bridge:
     secret: str
 
 
+def contents(*directories: Path) -> dict[Path, bytes]:
+    """Reads all files below these directories. Starts again if a running node renames or deletes one meanwhile."""
+
+    def read() -> dict[Path, bytes]:
+        return {path: path.read_bytes() for directory in directories for path in directory.rglob("*") if path.is_file()}
+
+    return wait_until(read, "the files are read")
+
+
 class Node(Host):
     """Each name of `ports.DEFAULT` is an attribute with address and port. A refused command or request raises ValueError."""
 

@@ -9,7 +9,7 @@ import pytest
 
 import buckets
 from admin_api import call
-from harness import Cluster, Harness, Stream, eventually
+from harness import Cluster, Harness, Stream, contents, eventually
 from meeting import admin
 from raw_client.protocol import condition
 from test_confirmations import at_terminal
@@ -79,8 +79,8 @@ async def test_a_deleted_message_leaves_archive_queue_and_disks(cluster: Cluster
     assert abuse(cluster, "find-messages", bob, "--until", found["time"])["messages"] == [found]
 
     def is_on_disk() -> bool:
-        files = [it for node in cluster.nodes for it in Path(node.socket).parent.rglob("*") if it.is_file()]
-        return any(b"Grievous" in it.read_bytes() for it in files)
+        files = contents(*(node.directory / "data" for node in cluster.nodes))
+        return any(b"Grievous" in it for it in files.values())
 
     assert is_on_disk()
     assert_not_found(cluster, "delete-message", "ann", found["id"])

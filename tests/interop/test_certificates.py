@@ -115,7 +115,7 @@ async def test_a_stream_ends_when_the_certificate_expires_that_its_peer_showed(h
     async with harness.node(component=ca, clients=ca) as node:
         secret, jid = node.bridge("cb1").secret, node.user("romeo", PASSWORD)
         for certificate, _ in (bridge, user):
-            trusted.shorten(certificate, seconds=4)
+            trusted.shorten(certificate, seconds=6)
         client, ended = Certified(node, jid, user), asyncio.get_running_loop().create_future()
         client.add_event_handler("stream_error", lambda error: ended.set_result(error["condition"]))
         told = await presented(node, "cb1", secret, bridge, until=b"</stream:stream>")

@@ -56,7 +56,7 @@ async def test_what_is_sent_to_a_user_who_is_away_waits_in_order(cluster):
     jid = cluster.user("juliet", PASSWORD)
     component = await Component(cluster, cluster.bridge(), two).start()
     # Sessions of earlier tests may still wait to be resumed.
-    before = cluster.ledger()["queued"]
+    before = (await eventually(cluster.ledger, "the ledger before"))["queued"]
     for number in range(20):
         component.send_message(mto=jid, mfrom=component.boundjid, mbody=str(number))
     await component.plugin["xep_0199"].ping(cluster.domain, ifrom=component.boundjid, timeout=10)

@@ -42,6 +42,7 @@ def test_cannot_be_interrupted():
         print(subprocess.Popen(["sleep", "100"]).pid, file=file)
     time.sleep(600)
 
+@pytest.mark.ceiling(20)
 def test_last(record_property):
     with open("children", "a") as file:
         print(subprocess.Popen(["sleep", "100"]).pid, file=file)

@@ -11,7 +11,7 @@ import pytest
 from conftest import binaries
 from diagnosis import MACHINE, read
 from hosts import ROOT
-from harness import DOMAIN, Authority, Cluster, wait_until
+from harness import DOMAIN, TOLERANT, Authority, Cluster, wait_until
 
 #: Only hosts of their own have ways between them that can be cut, disks that can be filled, and IPv6 or not.
 apart = pytest.mark.skipif(not ROOT, reason="namespaces need root")
@@ -19,7 +19,7 @@ apart = pytest.mark.skipif(not ROOT, reason="namespaces need root")
 
 @pytest.fixture(scope="module")
 def hosts():
-    with Cluster.temporary(binaries(), apart=True, off=["metrics", "web", "websocket"]) as made:
+    with Cluster.temporary(binaries(), apart=True, settings=[TOLERANT], off=["metrics", "web", "websocket"]) as made:
         yield made.form()
 
 
@@ -194,21 +194,18 @@ def test_a_learner_that_does_not_catch_up_is_found_with_what_holds_it_up(hosts):
     leader, learner, _ = hosts.settled()
     leader.printed(f"cluster remove {learner.name}")
     wait_until(lambda: learner.status()["role"] == "uninitialized", "it is empty")
-    # Its disk takes longer for an entry than entries take to come, and a minute passes on the leader's clock.
+    # Its disk is slow enough to be stopped before the first entry is written, and a minute passes on the leader's clock.
     learner.machine(sync=3000)
     joining = hosts.binaries / "xmpp", "--socket", learner.socket, "cluster", "join", leader.address
 
-    def busy():
-        # It must lack more than 128 entries. A process for each would be too slow on a busy machine.
-        for _ in range(20):
-            leader.ask("put_bridge", {"name": "cb1"})
-            leader.ask("remove_bridge", {"name": "cb1"})
-        peers = leader.status()["peers"]
-        return any(peer["name"] == learner.name and peer["caught_up"] is False for peer in peers)
+    def behind():
+        (peer,) = [peer for peer in leader.status()["peers"] if peer["name"] == learner.name]
+        return peer["role"] == "learner" and peer["caught_up"] is False
 
     with learner.running(*joining, log=hosts.directory / "join.log"):
         try:
-            wait_until(busy, "it is behind")
+            wait_until(behind, "it is behind")
+            learner.machine(sync=-1)
             leader.machine(clock=61)
             report = doctor(hosts, leader)
             finding = report.one("learner_behind", f"node {learner.name}")

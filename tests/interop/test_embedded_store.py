@@ -7,7 +7,7 @@ from itertools import count, product
 
 import pytest
 from conftest import binaries
-from harness import DOMAIN, TOLERANT, Bridge, Cluster, Node, Stream, eventually, wait_until
+from harness import DOMAIN, TOLERANT, Bridge, Cluster, Node, Stream, contents, eventually, wait_until
 
 pytestmark = pytest.mark.harms
 
@@ -46,8 +46,8 @@ class StoreCluster(Cluster):
         return Stream.user(host, jid, PASSWORD)
 
     def with_text(self, text: str) -> list[str]:
-        files = (path for host in self.nodes for path in (host.directory / "data").rglob("*") if path.is_file())
-        return [str(path.relative_to(self.directory)) for path in files if text.encode() in path.read_bytes()]
+        files = contents(*(host.directory / "data" for host in self.nodes))
+        return [str(path.relative_to(self.directory)) for path, content in files.items() if text.encode() in content]
 
 
 def configured(size: int = 3) -> AbstractContextManager[StoreCluster]:

@@ -231,7 +231,7 @@ async def test_a_stream_ends_with_its_certificate_its_permission_or_the_node(har
         ours.enable()
         pair, short = ours.issue(), ours.authority.issue("short", f"DNS:{REMOTE}")
         oldest, newer = await ours.authenticated(pair), await ours.authenticated(pair)
-        ours.authority.shorten(short[0], 3)
+        ours.authority.shorten(short[0], 6)
         expiring = await ours.authenticated(short, managed=True)
         assert await oldest.error() == "conflict"
         assert await expiring.error() == "reset"

@@ -166,7 +166,6 @@ async def test_connections_that_come_to_nothing_are_closed_in_time(cluster):
     _, (victim, _) = await cluster.whole()
     bridge = cluster.bridge()
     context = careless()
-    began = time.monotonic()
     # A writer that nobody holds closes its connection.
     keep = []
 
@@ -213,6 +212,7 @@ async def test_connections_that_come_to_nothing_are_closed_in_time(cluster):
 
     async with undisturbed(cluster, victim):
         kinds = [silent] * 400 + [slow_handshake] * 50 + [slow_header] * 20 + [late_handshake] * 5
+        began = time.monotonic()
         readers = await asyncio.gather(*(kind() for kind in kinds))
         ends = [asyncio.create_task(end(reader)) for reader in readers]
         # There is still room for somebody with a secret.

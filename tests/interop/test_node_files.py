@@ -21,9 +21,12 @@ async def test_no_other_user_of_the_host_can_read_what_a_node_writes(harness: Ha
         async with harness.node() as node:
             node.bridge("cb1")
             data = tmp_path / "data"
-            written = [data, *(path for path in data.rglob("*") if not path.is_socket())]
-            assert any(path.parent.name == "log" for path in written)
-            assert [path for path in written if path.stat().st_mode & 0o077] == []
+            modes = await eventually(
+                lambda: {path: path.stat().st_mode for path in (data, *data.rglob("*")) if not path.is_socket()},
+                "no file is renamed meanwhile",
+            )
+            assert any(path.parent.name == "log" for path in modes)
+            assert [path for path, mode in modes.items() if mode & 0o077] == []
     finally:
         os.umask(before)
 

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Iterator
 from contextlib import ExitStack
 
 import pytest
-from harness import Node, Stream, eventually, wait_until
+from harness import Node, Stream, contents, eventually, wait_until
 from postgres import Postgres, postgres
 from test_embedded_store import MAM, RSM, StoreCluster, aside, configured, say
 
@@ -122,7 +122,7 @@ async def test_a_server_is_checked_and_a_cluster_without_a_store_begins_there(cl
     assert stored(server, "word") == 18
     host.ask("remove_user", {"name": ann})
     await eventually(lambda: stored(server, "word") == 9, "the rows of a user are deleted")
-    assert not [path for path in cluster.directory.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()]
+    assert not [path for path, content in contents(cluster.directory).items() if b"hunter2" in content]
 
 
 async def test_nothing_is_lost_or_doubled_if_the_server_fails_between_a_commit_and_the_trim(

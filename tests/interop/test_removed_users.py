@@ -4,7 +4,7 @@ import asyncio
 import json
 from xml.etree.ElementTree import tostring
 
-from harness import Harness, Stream, eventually
+from harness import Harness, Stream, contents, eventually
 
 PUBSUB = "http://jabber.org/protocol/pubsub"
 
@@ -20,7 +20,7 @@ async def test_private_storage_leaves_the_log_of_a_cluster_without_a_store(harne
     async with harness.node() as node:
 
         def is_stored() -> bool:
-            return any(b"wherefore" in it.read_bytes() for it in (node.directory / "data").rglob("*") if it.is_file())
+            return any(b"wherefore" in it for it in contents(node.directory / "data").values())
 
         node.user("ann", "secret")
         ann = await Stream.user(node, f"ann@{node.domain}", "secret")

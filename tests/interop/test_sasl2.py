@@ -13,7 +13,7 @@ import pytest
 
 import foreign
 import web
-from harness import SASL, Cluster, Ended, Harness, Node, Stream, client_header, encoded, eventually
+from harness import SASL, Cluster, Ended, Harness, Node, Stream, client_header, contents, encoded, eventually
 from polling import Session
 from raw_client.protocol import SM, condition_of, final
 from test_bots import BOTS, bot
@@ -114,7 +114,7 @@ async def test_xmppjs_resumes_by_its_token_after_a_kill_also_during_rotation(clu
         tokens = run.said("token") + run.said("lost")
         assert len(set(tokens)) == 4
     await cluster.whole()
-    stored = b"".join(it.read_bytes() for it in one.directory.rglob("*") if it.is_file()) + cluster.logs().encode()
+    stored = b"".join(contents(one.directory).values()) + cluster.logs().encode()
     assert not any(it.encode() in stored for it in tokens)
 
 

@@ -14,8 +14,8 @@ from raw_client.stream import Stream
 FAILURES, PER_BRIDGE = 5, 20
 #: Addresses that no other test uses; a node remembers them.
 ADDRESSES = (f"127.0.77.{number}" for number in itertools.count(1))
-#: A stream waits unauthenticated while a hundred others guess.
-CLUSTER_SETTINGS = [TOLERANT, 'limits.handshake_timeout = "60s"']
+#: A stream waits unauthenticated while a hundred others guess, and a slow disk does not outlast the wait after a failure.
+CLUSTER_SETTINGS = [TOLERANT, 'limits.handshake_timeout = "60s"', 'timing.handshake_backoff = "5s"']
 CLUSTER_SIZE = 1
 BOUND, WRONG, TOO_EARLY = "bound", "not-authorized", "policy-violation"
 
@@ -59,6 +59,7 @@ async def test_after_some_wrong_secrets_no_other_is_looked_at_for_a_while(cluste
     # Until the wait is over: asking too early does not make it longer.
     while (result := await outcome(stream := await opened(cluster, node, bridge.jid, source), bridge.secret)) != BOUND:
         assert result == TOO_EARLY
+        await asyncio.sleep(0.1)
     await stream.fence(bridge.jid, cluster.domain)
 
 

@@ -9,7 +9,7 @@ from playwright.async_api import expect
 
 from admin_api import call
 from clients import Client
-from harness import CEILING, Cluster, Harness, Node, Stream, eventually
+from harness import CEILING, Cluster, Harness, Node, Stream, contents, eventually
 from raw_client.protocol import STANZA_ERRORS, condition_of
 from test_web_admin import follow, send
 from uploads import PASSWORD, Web
@@ -42,10 +42,9 @@ async def register(stream: Stream, name: str, password: str = PASSWORD) -> str:
 
 def assert_not_stored(cluster: Cluster, *secrets: str) -> None:
     """No log and no data file of any node has them."""
-    files = [it for node in cluster.nodes for it in node.directory.rglob("*") if it.is_file()]
+    files = contents(*(node.directory for node in cluster.nodes))
     assert any(it.name == "node.log" for it in files)
-    for file in files:
-        content = file.read_bytes()
+    for file, content in files.items():
         assert not [it for it in secrets if it.encode() in content], file
 
 

@@ -4,7 +4,7 @@ import asyncio
 import tomllib
 from collections.abc import Callable
 
-from harness import Harness, eventually
+from harness import Harness, contents, eventually
 from test_invitations import DOMAIN, Site, site
 from web import PASSWORD, ask, log_in
 
@@ -53,7 +53,7 @@ def test_changes_reach_every_member_also_one_that_was_down_and_a_restored_cluste
     assert accounts(3) == {"admin": ("admin", False), "ann": ("admin", True)}
 
     digest = files[1].read_bytes().split(b"$")[-1][:43]
-    assert [it for it in site.home(1).rglob("*") if it.is_file() and digest in it.read_bytes()] == [files[1]]
+    assert [path for path, content in contents(site.home(1)).items() if digest in content] == [files[1]]
     key, backup = site.directory / "key", site.directory / "backup"
     site.do(1, "backup", backup, "--recipient", site.do(1, "backup", "key", key)["recipient"])
     site.do(4, "init", DOMAIN, "--for-restore")
