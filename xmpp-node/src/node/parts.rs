@@ -186,8 +186,6 @@ fn peer_settings(settings: &Settings) -> peer::Settings {
     peer::Settings {
         pod_suffix: pod.map(|it| it.suffix.to_owned()),
         ping_after: usual.ping_after.min(settings.timing.silence / 3),
-        // A member without a connection counts as down, which must not happen before `silence`.
-        silent_after: usual.silent_after.max(settings.timing.silence),
         connect_timeout: usual.connect_timeout.max(longest),
         handshake_timeout: usual.handshake_timeout.max(4 * longest),
         ..usual

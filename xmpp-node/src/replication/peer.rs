@@ -226,6 +226,12 @@ impl Peers {
         self.inner.registry.connected(id)
     }
 
+    /// Whether our link to a member is down because this node gave it up after [`Settings::silent_after`].
+    #[must_use]
+    pub fn fell_silent(&self, id: u64) -> bool {
+        self.inner.registry.fell_silent(id)
+    }
+
     /// Whether a peer has a connection to this node's peer port.
     #[must_use]
     pub fn dials(&self, id: u64) -> bool {

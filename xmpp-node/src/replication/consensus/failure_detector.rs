@@ -88,7 +88,12 @@ impl FailureDetector {
         self.vacated.0.retain(|id, _| self.lost.contains_key(id));
 
         let suspect = |(node, since): (&u64, &Instant)| {
-            let over = consensus.is_silent(*node) || now - *since >= CLOSED;
+            // This node closes a silent link itself, to dial again. The member may only have paused.
+            let patience = match consensus.peers.fell_silent(*node) {
+                true => consensus.contact.silence(),
+                false => CLOSED,
+            };
+            let over = consensus.is_silent(*node) || now - *since >= patience;
             let router = over.then(|| consensus.applied.router())?;
             self.vacated.occupied(&router, *node, has_sessions)
         };

@@ -50,6 +50,8 @@ struct Peer {
     /// connection is dropped.
     links: usize,
     outgoing: Option<Outgoing>,
+    /// Why our link went down, until it is up again.
+    down: Option<DownReason>,
     incoming: Vec<Incoming>,
     failure: Option<LinkFailure>,
 }
@@ -114,6 +116,7 @@ impl Registry {
         let (id, run) = (hello.node_id, hello.run);
         if let Some(peer) = self.lock().get_mut(&id) {
             peer.failure = None;
+            peer.down = None;
             if peer.outgoing.replace(Outgoing { serial, run }).is_some() {
                 // A link removed and added again: the old one is still closing.
                 self.emit(
@@ -135,6 +138,7 @@ impl Registry {
         if let Some(peer) = self.lock().get_mut(&id)
             && peer.outgoing.take_if(|one| one.serial == serial).is_some()
         {
+            peer.down = Some(reason.clone());
             self.emit(
                 id,
                 &peer.name,
@@ -256,6 +260,12 @@ impl Registry {
             .is_some_and(|peer| peer.outgoing.is_some())
     }
 
+    pub(super) fn fell_silent(&self, id: u64) -> bool {
+        self.lock()
+            .get(&id)
+            .is_some_and(|peer| peer.down == Some(DownReason::Silent))
+    }
+
     pub(super) fn dials(&self, id: u64) -> bool {
         self.lock()
             .get(&id)
@@ -299,6 +309,7 @@ impl Peer {
             wake: Arc::default(),
             links: 0,
             outgoing: None,
+            down: None,
             incoming: Vec::new(),
             failure: None,
         }
