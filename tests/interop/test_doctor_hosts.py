@@ -200,7 +200,8 @@ def test_a_learner_that_does_not_catch_up_is_found_with_what_holds_it_up(hosts):
 
     def behind():
         (peer,) = [peer for peer in leader.status()["peers"] if peer["name"] == learner.name]
-        return peer["role"] == "learner" and peer["caught_up"] is False
+        # The minute counts from when it became reachable.
+        return peer["role"] == "learner" and peer["reachable"] and peer["caught_up"] is False
 
     with learner.running(*joining, log=hosts.directory / "join.log"):
         try:

@@ -15,7 +15,7 @@ import pytest
 from websockets.asyncio.client import connect
 
 import ports
-from harness import CEILING, SASL, Authority, Ended, Harness, Stream, client_header, eventually, need, trusting, wait_until
+from harness import CEILING, SASL, TOLERANT, Authority, Ended, Harness, Stream, client_header, eventually, need, trusting, wait_until
 
 pytestmark = [pytest.mark.harms, pytest.mark.judge("HAProxy")]
 
@@ -102,13 +102,15 @@ def site(harness: Harness) -> Iterator[Site]:
             for line in (f"domain example.test --name {name}", f"listen {address}", f"certs {key} {certificate}", "cluster enable"):
                 made.xmpp(name, line)
             with (made.directory / name / "node.toml").open("a") as file:
-                file.write('\n[web]\nlisten = "off"\n')
+                file.write(f'\n[web]\nlisten = "off"\n{TOLERANT}\n')
             if name != NAMES[-1]:
                 made.xmpp(name, "jitsi listen 127.0.0.1")
             made.start(name)
         for name in NAMES:
             wait_until(lambda name=name: made.xmpp(name, "status", code=1), f"{name} answers")
             made.xmpp(name, "cluster initialize" if name == NAMES[0] else f"cluster join {made.addresses[NAMES[0]]}")
+        for name in NAMES:
+            wait_until(lambda name=name: made.xmpp(name, "status"), f"{name} is ready")
         yield made
 
 

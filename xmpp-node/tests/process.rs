@@ -123,10 +123,12 @@ fn listen_anywhere(dir: &tempfile::TempDir) {
 
 #[test]
 fn a_node_waits_for_the_right_time() {
-    let dir = valid_from(SystemTime::now() + Duration::from_secs(3));
-    listen_anywhere(&dir);
-    let checked = node(&["--check", "--config", &path(&dir)]);
+    let early = valid_from(SystemTime::now() + Duration::from_secs(3600));
+    let checked = node(&["--check", "--config", &path(&early)]);
     assert_eq!(checked.status.code(), Some(1));
+
+    let dir = valid_from(SystemTime::now() + Duration::from_secs(5));
+    listen_anywhere(&dir);
     let (mut node, mut line) = start(&["--config", &path(&dir)]);
     while !line().contains("waiting for the clock") {}
     while !line().contains("name=\"xmpp1\"") {}

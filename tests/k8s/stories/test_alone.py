@@ -94,8 +94,12 @@ def test_members_that_had_to_share_a_machine_are_named_and_can_be_moved(
 def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
     bed: Bed, operator: Operator, cluster: Cluster, ends: list[Component], record_property: Callable[[str, str], None]
 ) -> None:
+    def leader_and_readiness() -> tuple[str | None, dict]:
+        return cluster.status().get("leader"), cluster.condition("Ready")
+
     for _ in range(TRIES):
         eventually(lambda: cluster.whole(3) and cluster.status()["registered"] == "2/2", "all is as it should be", CHANGE)
+        before = leader_and_readiness()
         with traffic(*ends, BUSY) as flow:
             counted, actor = writes_counted(bed, operator), operator.acts()
             _, start = bed.requests(operator.account)
@@ -106,8 +110,8 @@ def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
         writes = {entry["objectRef"]["resource"] for entry in entries if entry["verb"] not in ("get", "list", "watch")}
         if same and writes <= {"leases"}:
             return
-        # A machine that stood still made members and bridges change, which the status tells of.
-        assert flow.longest_gap() > STALL, f"written without a cause: {writes}"
+        # A machine that stood still made members and bridges change, which the status tells of, up to ten seconds later.
+        assert flow.longest_gap() > STALL or leader_and_readiness() != before, f"written without a cause: {writes}"
         record_property("second_try", "the machine stalled")
     pytest.fail(f"this machine stood still in each of {TRIES} tries")
 

@@ -111,7 +111,9 @@ def test_stuck_jobs_are_explained_and_block_no_later_backup(bed: Bed, served: st
 
 def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed: Bed, cluster: Cluster) -> None:
     cluster.becomes_whole(3)
-    leader, before = cluster.status()["leader"], cluster.identities()
+    before = cluster.identities()
+    # The resource tells of an election up to ten seconds after it.
+    leader = eventually(lambda: cluster.xmpp("status")["leader"]["name"], "a member names the leader", within=CHANGE)
     lost = sorted(name for name in before if name != leader)
     volumes = [f"pvc/data-{name}" for name in lost]
     pods = [f"pod/{name}" for name in lost]

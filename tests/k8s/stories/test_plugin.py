@@ -70,11 +70,14 @@ def person(bed, cluster, tmp_path_factory):
 
 
 def test_status_is_what_resource_and_members_say(plugin, cluster):
-    said = answer(plugin("status", cluster.name, "-o", "json"))
-    assert said["ready"] and said["status"]["votes"] == "3/3"
-    assert {member["name"]: member["says"]["role"] for member in said["members"]} == {
-        name: member["role"].lower() for name, member in cluster.members().items()
-    }
+    def agree():
+        said = answer(plugin("status", cluster.name, "-o", "json"))
+        assert said["ready"] and said["status"]["votes"] == "3/3"
+        roles = {member["name"]: member["says"]["role"] for member in said["members"]}
+        return roles == {name: member["role"].lower() for name, member in cluster.members().items()}
+
+    # The resource tells of an election up to ten seconds after it.
+    eventually(agree, "the plugin and the resource name the same roles", within=CHANGE)
     text = plugin("status").stdout
     assert "Ready      : yes" in text and all(name in text for name in cluster.members())
 

@@ -66,6 +66,7 @@ def test_the_quick_start_leads_to_a_message_that_outlives_the_leader(bed: Bed, n
 
     killed = cluster.status()["leader"]
     terminal.type(kill)
-    eventually(lambda: cluster.whole(3) and cluster.status()["leader"] != killed, "another member leads, and all are back", within=CHANGE)
+    eventually(lambda: cluster.status()["leader"] not in (killed, None), "another member leads", within=CHANGE)
+    cluster.becomes_whole(3)
     with terminal.forwarding(forward) as port:
         assert terminal.type(read + port) == shown

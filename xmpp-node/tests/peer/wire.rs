@@ -18,7 +18,10 @@ use super::raw::{self, ANSWER, HELLO, PING, REFUSED, REQUEST, Raw};
 #[tokio::test]
 async fn a_peer_that_follows_the_documented_bytes_is_served() {
     let authority = Authority::new();
-    let node = Plan::new(&authority, 1, "xmpp-0").start().await;
+    let mut plan = Plan::new(&authority, 1, "xmpp-0");
+    // The other side sends no pings.
+    plan.settings.silent_after = Duration::from_secs(3600);
+    let node = plan.start().await;
     let tls = authority.node("xmpp-1");
     let mut raw = Raw::dial(node.address, &tls, &raw::hello(Some("c1"), 2, "xmpp-1", 5)).await;
     assert_eq!(
@@ -26,7 +29,11 @@ async fn a_peer_that_follows_the_documented_bytes_is_served() {
         (HELLO, 0, 0, raw::hello(None, 1, "xmpp-0", 1))
     );
     raw.write(REQUEST, ECHO, 77, b"body").await;
-    assert_eq!(raw.read().await, (ANSWER, ECHO, 77, b"body".to_vec()));
+    let mut answer = raw.read().await;
+    while answer.0 == PING {
+        answer = raw.read().await;
+    }
+    assert_eq!(answer, (ANSWER, ECHO, 77, b"body".to_vec()));
     assert_eq!(raw.read().await.0, PING, "an idle connection is kept alive");
     assert_eq!(raw.read().await.0, PING, "again and again");
 }

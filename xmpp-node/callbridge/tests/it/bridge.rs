@@ -334,9 +334,10 @@ async fn an_application_that_does_not_take_loses_nothing_and_keeps_its_stream() 
     let cluster = Cluster::echoing();
     let node = Node::start(&cluster).await;
     let mut config = config(&[&node]);
+    let silence = Duration::from_secs(2);
     config.inbox = 4;
     config.timing.ask_when_idle = Duration::from_millis(50);
-    config.timing.silence = Duration::from_millis(150);
+    config.timing.silence = silence;
     let (bridge, mut receiver, mut events) = start(config);
     in_time(registered(&mut events)).await;
     // Fewer than the window holds: acknowledgements behind what is not taken are not read.
@@ -348,6 +349,7 @@ async fn an_application_that_does_not_take_loses_nothing_and_keeps_its_stream() 
         }
     });
     in_time(until(|| cluster.lock().accepted.len() == total as usize)).await;
+    tokio::time::sleep(2 * silence).await;
     let before = bridge.counters().received;
     assert!(before < 600, "reading stopped at {before}");
     for number in 1..=total {
