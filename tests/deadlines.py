@@ -85,6 +85,7 @@ class Deadlines:
             terminalreporter.write_line(line)
 
     @pytest.hookimpl(trylast=True)
-    def pytest_unconfigure(self) -> None:
-        # Python does not exit while a thread of a test is blocked.
-        self.exit_after(0)
+    def pytest_unconfigure(self, config: pytest.Config) -> None:
+        # Python does not exit while a thread of a test is blocked. A worker waits for the others, and then pytest-xdist ends it.
+        if not hasattr(config, "workerinput"):
+            self.exit_after(0)
