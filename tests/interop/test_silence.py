@@ -32,10 +32,14 @@ async def test_a_node_that_pauses_for_less_keeps_its_streams(cluster: Cluster, r
     await receiving.fence(recipient.jid, cluster.domain)
 
 
-async def test_a_node_whose_connections_close_is_down_at_once(cluster: Cluster) -> None:
+@pytest.mark.parametrize("pause", [0, PAUSE])
+async def test_a_node_that_is_killed_is_down_at_once(cluster: Cluster, pause: int) -> None:
     _, (follower, _) = await cluster.whole()
     await Stream.component(follower, cluster.bridge())
     before = cluster.downs()
 
-    follower.kill()
+    with follower.frozen():
+        await asyncio.sleep(pause)
+        follower.kill()
+
     await eventually(lambda: cluster.downs() > before, "it is declared down")

@@ -226,7 +226,8 @@ impl Peers {
         self.inner.registry.connected(id)
     }
 
-    /// Whether our link to a member is down because this node gave it up after [`Settings::silent_after`].
+    /// Whether our link to a member is down because this node gave it up after [`Settings::silent_after`], and
+    /// the member's process may still be there.
     #[must_use]
     pub fn fell_silent(&self, id: u64) -> bool {
         self.inner.registry.fell_silent(id)

@@ -185,6 +185,10 @@ pub(super) async fn keep_connected(
         };
         let refusal = error.as_ref().and_then(DialError::refusal);
         if let Some(error) = error {
+            if error.is_port_closed() {
+                registry.port_closed(wanted.id);
+            }
+
             // Each cause is logged once, not at each attempt.
             let text = error.to_string();
             if told.as_ref() == Some(&text) {

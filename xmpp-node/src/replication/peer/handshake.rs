@@ -74,6 +74,11 @@ impl DialError {
         }
     }
 
+    /// Whether the host answered that nothing listens at the port.
+    pub(super) fn is_port_closed(&self) -> bool {
+        matches!(self, Self::Connect { source, .. } if source.kind() == io::ErrorKind::ConnectionRefused)
+    }
+
     /// The reason for the status.
     #[must_use]
     pub fn failure(&self) -> LinkFailure {

@@ -155,6 +155,13 @@ impl Registry {
         }
     }
 
+    /// Nothing listens at the address of `id`. So if it was silent, it has not merely paused.
+    pub(super) fn port_closed(&self, id: u64) {
+        if let Some(peer) = self.lock().get_mut(&id) {
+            peer.down = Some(DownReason::Closed);
+        }
+    }
+
     /// The link to `id` was refused, by either side, before it was up.
     pub(super) fn refused(&self, id: u64, reason: String) {
         if let Some(peer) = self.lock().get(&id) {
