@@ -113,7 +113,7 @@ def test_a_member_that_is_left_goes_on_when_its_owner_says_so(bed: Bed, cluster:
     cluster.becomes_whole(3)
     before = cluster.identities()
     # The resource tells of an election up to ten seconds after it.
-    leader = eventually(lambda: cluster.xmpp("status")["leader"]["name"], "a member names the leader", within=CHANGE)
+    leader = eventually(lambda: cluster.xmpp("status")["leader"]["name"], "a member names the leader", within=RESTORED)
     lost = sorted(name for name in before if name != leader)
     volumes = [f"pvc/data-{name}" for name in lost]
     pods = [f"pod/{name}" for name in lost]
