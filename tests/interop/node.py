@@ -151,10 +151,10 @@ class Node(Host):
         """Loses its disk."""
         shutil.rmtree(self.directory / "data")
 
-    def resident(self) -> int:
-        """Resident memory, bytes, without the pages of the program, which the kernel loads and drops at any time."""
+    def resident(self, with_program: bool = False) -> int:
+        """Resident memory, bytes. By default without the pages of the program, which the kernel loads and drops at any time."""
         _, pages, of_files, *_ = Path(f"/proc/{self.pid}/statm").read_text().split()
-        return (int(pages) - int(of_files)) * resource.getpagesize()
+        return (int(pages) - (0 if with_program else int(of_files))) * resource.getpagesize()
 
     def sockets(self) -> int:
         """The number of open file descriptors."""

@@ -47,7 +47,7 @@ async def unnoticed(cluster: Cluster, leader: Node, what: str, killed: int = 0) 
     finally:
         over.set()
         await talking
-        memory = max(node.resident() for node in cluster.nodes)
+        memory = max(node.resident(with_program=True) for node in cluster.nodes)
         print(f"\n{what}: {time.monotonic() - began:.1f} s, others waited {max(pair.delays) * 1000:.0f} ms at most, {memory >> 20} MiB")
     assert (cluster.downs(), leader.metric("xmpp_raft_term")) == before, "no living node counted as down"
     assert not pair.ended and max(pair.delays) < PATIENCE and memory < MEMORY
