@@ -148,6 +148,8 @@ fn a_member_is_called_a_voter_only_when_a_majority_has_left_the_joint_configurat
     let newcomer = world.add_host();
     world.start(newcomer);
     world.until("the leader names three other voters", 20_000, |world| {
+        let clock = world.hosts[leader].handle().expect("it runs");
+        let _its_time = clock.enter();
         let peers = world.hosts[leader].node().expect("it runs").status().peers;
         peers
             .iter()
