@@ -43,8 +43,9 @@ pub type Data = BTreeMap<String, Vec<u8>>;
 const CA_DAYS: i64 = 3650;
 /// Validity of all other certificates. The operator renews them after two thirds, so members can do without it for a month.
 const LEAF_DAYS: i64 = 90;
-/// Validity of the operator's own certificate, which is made anew in each reconciliation.
-const CALLER_DAYS: i64 = 1;
+/// Validity of the operator's own certificate, which is made anew in each reconciliation. Today counts as the first day,
+/// however little is left of it.
+const CALLER_DAYS: i64 = 2;
 
 /// Why keys or certificates are not available.
 #[derive(Debug, thiserror::Error)]
@@ -164,12 +165,16 @@ impl Keyring {
     /// # Errors
     /// [`KeyError::Issue`], [`KeyError::Tls`].
     pub fn caller(&self, now: Timestamp) -> Result<Caller, KeyError> {
+        let pair = self.caller_pair(now)?;
+        Ok(Caller::new(&pair, self.internal.certificate())?)
+    }
+
+    fn caller_pair(&self, now: Timestamp) -> Result<Pair, KeyError> {
         let operator = PeerIdentity {
             role: Role::Operator,
             name: "operator".to_owned(),
         };
-        let pair = self.internal.issue_role(&operator, now, CALLER_DAYS)?;
-        Ok(Caller::new(&pair, self.internal.certificate())?)
+        Ok(self.internal.issue_role(&operator, now, CALLER_DAYS)?)
     }
 
     /// Secrets that are to be applied: with certificates that are missing, due for renewal or of another CA, or with changed

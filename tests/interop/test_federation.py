@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from urllib.parse import quote
@@ -260,6 +261,10 @@ async def test_strangers_can_be_refused(world: World) -> None:
 
 
 async def test_a_spent_quota_refuses_only_strangers_and_is_reported_until_a_block(world: World) -> None:
+    # The quota is reset at midnight UTC.
+    if (until_midnight := -time.time() % 86_400) < 30:
+        await asyncio.sleep(until_midnight + 1)
+
     ann, bob = await world.namesakes("ours", "prosody")
     (eve,) = await world.namesakes("prosody")
     await befriend(ann, bob)

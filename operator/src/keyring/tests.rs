@@ -68,6 +68,18 @@ fn what_is_good_is_not_written_again_and_what_is_due_is() {
 }
 
 #[test]
+fn the_operators_certificate_outlasts_a_reconciliation_at_midnight() {
+    let cluster = cluster("full");
+    let keyring = Keyring::load(&cluster, &made(&cluster)).expect("loads");
+    let began: Timestamp = "2026-03-01T23:59:59Z".parse().expect("a time");
+
+    let pair = keyring.caller_pair(began).expect("issued");
+
+    let facts = Facts::read(&pair.certificate).expect("a certificate");
+    assert_eq!(facts.not_after.to_string(), "2026-03-03T00:00:00Z");
+}
+
+#[test]
 fn a_binding_that_changes_never_carries_the_secret() {
     let mut cluster = cluster("small");
     let secrets = made(&cluster);
