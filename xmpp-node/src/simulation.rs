@@ -12,6 +12,7 @@
 //! | `world` | the cluster, and how it comes to rest at the end |
 //! | `faults` | short faults in quick succession |
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
+//! | `elections` | several candidates at a distance |
 //! | `histories` | two histories that part in one term |
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
@@ -66,6 +67,7 @@ mod bridge;
 mod chat;
 mod client;
 mod cost;
+mod elections;
 mod faults;
 mod health;
 mod histories;

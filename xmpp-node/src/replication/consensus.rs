@@ -238,7 +238,7 @@ pub struct Consensus {
     changing: Mutex<()>,
     /// See [`heartbeat`].
     rests: AtomicBool,
-    election: election::Election,
+    election: Arc<election::Election>,
     /// The last term in which this node stepped down.
     resigned: watch::Sender<Option<u64>>,
     progress: progress::Progress,
@@ -316,13 +316,14 @@ impl Consensus {
             Arc::clone(&snapshots),
             timing.snapshot_log_bytes,
         );
-        let matched = Arc::default();
+        let (matched, election) = (Arc::default(), Arc::default());
         let network = Network {
             peers: peers.clone(),
             part: part.subscribe(),
             log: reader.clone(),
             lagging: lagging.clone(),
             matched: Arc::clone(&matched),
+            election: Arc::clone(&election),
             applied: Arc::clone(&applied),
             heartbeat: timing.heartbeat,
         };
@@ -375,7 +376,7 @@ impl Consensus {
             comparison,
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),
-            election: election::Election::default(),
+            election,
             resigned: watch::Sender::new(None),
             progress: progress::Progress::default(),
         }))

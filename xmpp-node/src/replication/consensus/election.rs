@@ -4,11 +4,9 @@
 //! (Raft dissertation, 4.2.3 and 9.6). A member whose lease has ended waits for a random election timeout, and then asks
 //! for pre-votes. openraft does the rest, and alone grants real votes. Nothing here bears on safety: reads use a read
 //! index, never the lease.
-//!
-//! On a long way, two members often ask for pre-votes before either hears of the other, and would split the real votes.
-//! So a member that waits for its own answers refuses a rival with the same log and a higher id.
 
-use std::cmp::Reverse;
+mod backing;
+
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::async_runtime::WatchReceiver as _;
@@ -16,6 +14,7 @@ use openraft::raft::{TransferLeaderRequest, VoteRequest, VoteResponse};
 use tokio::time::{Instant, sleep_until};
 use xmpp_node_api::status::NodeRole;
 
+use self::backing::{Backing, Rank};
 use super::types::{LogId, TypeConfig, Vote};
 use super::{Consensus, Leadership};
 
@@ -32,14 +31,18 @@ struct Remembered {
     heartbeat: Option<Instant>,
     /// The term whose leader is known to be gone, or hands over, and since when.
     released: Option<(u64, Instant)>,
-    /// When this node last asked for pre-votes.
-    campaign: Option<Instant>,
+    backing: Backing,
 }
 
 impl Election {
     /// The leader of this term needs its lease no more.
     pub(super) fn release(&self, term: u64) {
         self.lock().released = Some((term, Instant::now()));
+    }
+
+    /// Whether this is the candidate that this node has backed last.
+    pub(super) fn backs(&self, id: u64) -> bool {
+        self.lock().backing.backs(id)
     }
 
     fn lock(&self) -> MutexGuard<'_, Remembered> {
@@ -70,11 +73,12 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             times.election_min + (times.election_max - times.election_min).mul_f64(chance);
         let failed = term.saturating_sub(led).clamp(1, MAX_TIMEOUTS);
         let timeout = timeout * u32::try_from(failed).unwrap_or(1);
-        let first = alone && consensus.election.lock().campaign.is_none();
+        let first = alone && !consensus.election.backs(consensus.local.id);
         let due = match first {
             true => since,
             false => since.max(consensus.lease_end().unwrap_or(since)) + timeout,
         };
+        let due = due.max(consensus.end_of_rivals_turn().unwrap_or(due));
         if stands && due <= Instant::now() {
             if consensus.campaign().await.is_none() {
                 return;
@@ -97,6 +101,7 @@ impl Consensus {
         if self.log.vote().is_none_or(|own| *vote >= own) {
             let mut remembered = self.election.lock();
             (remembered.heartbeat, remembered.released) = (Some(Instant::now()), None);
+            remembered.backing.reset_chances();
         }
     }
 
@@ -111,9 +116,18 @@ impl Consensus {
         }
     }
 
+    /// Until when this node leaves the election to a rival; `None` if it backs none.
+    pub(super) fn end_of_rivals_turn(&self) -> Option<Instant> {
+        let round_trip = self.times().round_trip;
+        let (backed, end) = self.election.lock().backing.turn(round_trip)?;
+        (backed.id() != self.local.id).then_some(end)
+    }
+
     /// Asks for pre-votes, and then for votes if a quorum would grant them. `None` if the Raft core has ended.
     pub(super) async fn campaign(&self) -> Option<()> {
-        self.election.lock().campaign = Some(Instant::now());
+        let own = Rank::new(self.local.id, self.last_log());
+        self.election.lock().backing.back(own, Instant::now());
+
         // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A transfer to the present
         // leader does, and starts no election, as this node is not its target.
         let vote = self.raft.server_metrics().borrow_watched().vote;
@@ -133,6 +147,12 @@ impl Consensus {
         if self.holds_lease() && request.leadership_transfer_from.is_none() {
             return Some(VoteResponse::new(self.own_vote(), self.last_log(), false));
         }
+
+        // The candidate has a quorum of pre-votes, so it can win even if this node refuses it.
+        if request.vote > self.own_vote() {
+            let backing = &mut self.election.lock().backing;
+            backing.back(rank(&request), Instant::now());
+        }
         self.vote_despite_lease(request).await
     }
 
@@ -151,15 +171,21 @@ impl Consensus {
 
     /// Answers whether this node would grant a vote.
     pub(super) fn pre_vote(&self, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
-        let campaign = self.election.lock().campaign;
+        let (now, round_trip) = (Instant::now(), self.times().round_trip);
+        let turn = self.election.lock().backing.turn(round_trip);
         let voter = Voter {
-            id: self.local.id,
             vote: self.own_vote(),
             last: self.last_log(),
             leased: self.holds_lease(),
-            campaigns: campaign.is_some_and(|at| at.elapsed() < self.times().round_trip),
+            backed: turn.and_then(|(backed, end)| (now < end).then_some(backed)),
         };
-        VoteResponse::new(voter.vote, voter.last, voter.would_grant(request))
+
+        let is_granted = voter.would_grant(request);
+        if is_granted {
+            let (rival, term) = (rank(request), request.vote.leader_id().term);
+            self.election.lock().backing.granted(rival, term, now);
+        }
+        VoteResponse::new(voter.vote, voter.last, is_granted)
     }
 
     fn holds_lease(&self) -> bool {
@@ -176,25 +202,24 @@ impl Consensus {
     }
 }
 
+fn rank(request: &VoteRequest<TypeConfig>) -> Rank {
+    Rank::new(request.vote.leader_id().voted_for, request.last_log_id)
+}
+
 /// A member that is asked for a pre-vote.
 #[derive(Debug, Clone, Copy)]
 struct Voter {
-    id: u64,
     vote: Vote,
     last: Option<LogId>,
     leased: bool,
-    /// Its own requests for pre-votes are under way.
-    campaigns: bool,
+    /// The candidate whose turn it is, which may be this member.
+    backed: Option<Rank>,
 }
 
 impl Voter {
     fn would_grant(&self, request: &VoteRequest<TypeConfig>) -> bool {
-        let rival = (
-            request.last_log_id,
-            Reverse(request.vote.leader_id().voted_for),
-        );
-        let goes_first = self.campaigns && (self.last, Reverse(self.id)) > rival;
-        !self.leased && !goes_first && request.last_log_id >= self.last && request.vote >= self.vote
+        let outranked = self.backed.is_some_and(|backed| backed > rank(request));
+        !self.leased && !outranked && request.last_log_id >= self.last && request.vote >= self.vote
     }
 }
 
@@ -205,7 +230,7 @@ mod tests {
     #[test]
     fn a_pre_vote_needs_no_lease_a_long_log_a_new_term_and_the_lower_id_among_rivals() {
         let last = |index| Some(LogId::new_term_index(3, index));
-        for (leased, campaigns, (term, candidate, index), expected) in [
+        for (leased, backs, (term, candidate, index), expected) in [
             (false, false, (4, 9, 50), true),
             (true, false, (4, 9, 50), false),
             (false, false, (4, 9, 49), false),
@@ -213,13 +238,13 @@ mod tests {
             (false, true, (4, 9, 50), false),
             (false, true, (4, 9, 51), true),
             (false, true, (4, 2, 50), true),
+            (false, true, (4, 5, 50), true),
         ] {
             let voter = Voter {
-                id: 5,
                 vote: Vote::new_committed(3, 1),
                 last: last(50),
                 leased,
-                campaigns,
+                backed: backs.then_some(Rank::new(5, last(50))),
             };
             let request = VoteRequest::new(Vote::new(term, candidate), last(index));
             assert_eq!(voter.would_grant(&request), expected, "{voter:?} {request}");

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
@@ -118,6 +118,9 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         sleep((TURN + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
     }
     for _ in 0..ATTEMPTS {
+        if let Some(end) = consensus.end_of_rivals_turn() {
+            sleep_until(end).await;
+        }
         if consensus.term() != term {
             break;
         }

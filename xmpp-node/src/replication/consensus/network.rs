@@ -29,6 +29,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 use xmpp_node_api::status::NodeId;
 
+use super::election::Election;
 use super::lagging::Lagging;
 use super::log::LogReader;
 use super::matched::Matched;
@@ -58,6 +59,7 @@ pub(super) struct Network {
     pub(super) log: LogReader,
     pub(super) lagging: Lagging,
     pub(super) matched: Arc<Matched>,
+    pub(super) election: Arc<Election>,
     pub(super) applied: Arc<AppliedState>,
     /// How long a member may take to answer a heartbeat, besides the way: the next one waits for it.
     pub(super) heartbeat: Duration,
@@ -341,7 +343,12 @@ impl RaftNetworkV2<TypeConfig> for Client {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(rpc::PRE_VOTE, &request, &option).await
+        let mut answer: VoteResponse<_> = self.ask(rpc::PRE_VOTE, &request, &option).await?;
+
+        // This node may have given way to a rival meanwhile, and openraft has no call that ends a round of pre-votes.
+        let own = request.vote.leader_id().voted_for;
+        answer.vote_granted &= self.network.election.backs(own);
+        Ok(answer)
     }
 
     async fn full_snapshot(

@@ -50,6 +50,16 @@ impl Consensus {
         committed.is_some_and(|entry| entry.leader_id.term == term)
     }
 
+    /// The leader's lease ends now.
+    pub(crate) fn end_lease(&self) {
+        self.election.release(self.term());
+    }
+
+    /// The election timeout passes now.
+    pub(crate) async fn time_out(&self) {
+        self.campaign().await.expect("the Raft core runs");
+    }
+
     /// Commands arrive that a member sent before it died.
     pub(crate) fn hear_late(&self, chunk: Vec<Bytes>) {
         if self.raft.is_leader() {
