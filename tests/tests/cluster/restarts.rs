@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, PeerStatus};
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, PATIENCE, progress, until, within};
 use xmpp_tests::measure::anonymous;
 
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
@@ -135,7 +135,8 @@ async fn a_node_catches_up_by_snapshot_while_it_hosts_streams() -> Result<()> {
                 .await
                 .is_ok_and(|bytes| bytes < 3e6)
         };
-        until("the leader's log is short", dropped).await?;
+        // The bulk goes with a snapshot up to 512 entries later. On a busy machine entries are few and large.
+        within(3 * PATIENCE, "the leader's log is short", dropped).await?;
         if round == 0 {
             lab.cluster.cont(node).await;
         } else {
