@@ -92,9 +92,6 @@ fn a_new_leader_commits_as_soon_if_its_follower_lacks_an_entry() {
 
 fn commit_after_failover(is_follower_behind: bool) {
     let mut trial = near();
-    for host in &mut trial.world.hosts {
-        host.has_slow_syncs = false;
-    }
     trial.traffic = Traffic::Dense;
     let committed = |trial: &Trial, host: usize| {
         let node = trial.world.hosts[host].node().expect("it runs");
@@ -112,6 +109,9 @@ fn commit_after_failover(is_follower_behind: bool) {
     trial.pass(3000);
     let former = trial.leader();
     let before = committed(&trial, former);
+    for host in &mut trial.world.hosts {
+        host.has_slow_syncs = false;
+    }
     if is_follower_behind {
         trial.cause(Fault::OneLink, former, 8000);
         let node = trial.world.hosts[former].node().expect("it runs");
