@@ -1,6 +1,8 @@
 """slixmpp components as their users write them: unchanged library, direct TLS, reconnecting to whichever node answers."""
 
 import asyncio
+import ssl
+from unittest.mock import patch
 
 from slixmpp import ComponentXMPP
 
@@ -12,8 +14,10 @@ class Component(ComponentXMPP):
     """A component on one node at first; when its stream ends it goes to the next one that lets it in."""
 
     def __init__(self, cluster, bridge, node, plugins=("xep_0030", "xep_0092", "xep_0199")):
-        # Without `fix_error_ns` slixmpp does not find errors that have the stream's own namespace.
-        super().__init__(bridge.jid, bridge.secret, fix_error_ns=True)
+        # A component takes no TLS context as an argument, and its default one would load all CAs of the system, twice.
+        with patch.object(ssl.SSLContext, "set_default_verify_paths"):
+            # Without `fix_error_ns` slixmpp does not find errors that have the stream's own namespace.
+            super().__init__(bridge.jid, bridge.secret, fix_error_ns=True)
         # Direct TLS with a verified name, by options of slixmpp alone: no plain attempt, and the name is the domain's.
         self.enable_plaintext = False
         self.enable_starttls = False

@@ -69,7 +69,7 @@ class Certified(ClientXMPP):
     """slixmpp with a certificate and no password."""
 
     def __init__(self, node, jid, pair):
-        super().__init__(jid, "", sasl_mech="EXTERNAL")
+        super().__init__(jid, "", sasl_mech="EXTERNAL", ssl_context=trusting(node.ca))
         self.certfile, self.keyfile = (str(path) for path in pair)
         self.ca_certs = str(node.ca)
         self.started, self.refused = asyncio.Event(), asyncio.Event()
