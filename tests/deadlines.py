@@ -4,7 +4,7 @@ The timeout is a last resort for hangs, and far above what any test needs. It in
 hang too. If that does not end the test, its process prints the stack of each thread and exits. pytest-xdist then reports the
 test as failed, and continues with a new worker.
 
-A test that needs a second try calls `record_property("second_try", reason)`. The summary has a line `RETRIED` for each.
+Only a `MissedDeadline` gets a second try, and only inside `with_second_try`. The summary has a line `RETRIED` for each.
 """
 
 import faulthandler
@@ -12,13 +12,30 @@ import os
 import signal
 import sys
 import traceback
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from types import FrameType
 
 import pytest
 from xdist.remote import Producer
 from xdist.scheduler import LoadFileScheduling
 from xdist.workermanage import WorkerController
+
+
+class MissedDeadline(Exception):
+    """Something was too slow, and all results were checked and are correct. A message that never arrives is a loss, and never this."""
+
+
+def with_second_try(scenario: Callable[[], None], record_property: Callable[[str, str], None]) -> None:
+    """Runs the scenario, and once more if it has only missed a deadline."""
+    try:
+        scenario()
+    except MissedDeadline as missed:
+        # Clean-up code can miss a deadline after another failure, which must not be hidden.
+        if missed.__context__ or missed.__cause__:
+            raise
+
+        record_property("second_try", str(missed))
+        scenario()
 
 
 class ByFile(LoadFileScheduling):

@@ -8,6 +8,7 @@ import pytest
 from chart import Operator
 from clusters import CHANGE, Cluster
 from component import Component
+from deadlines import MissedDeadline, with_second_try
 from outside import PROGRAMS
 from pods import POD, container
 from traffic import traffic
@@ -20,8 +21,8 @@ pytestmark = pytest.mark.alone
 RATE = 200
 #: Messages a second, and how long, while the operator must leave the API server alone: it asks members each 5 s, and may write each 10 s.
 BUSY, QUIET = 500, 30
-#: A longest time between two messages, seconds, that shows that members did not run; and tries at a time without one.
-STALL, TRIES = 0.25, 3
+#: A longest time between two messages, seconds, that shows that members did not run.
+STALL = 0.25
 
 
 @pytest.fixture(scope="module")
@@ -97,23 +98,28 @@ def test_a_cluster_at_rest_causes_no_writes_but_the_lease(
     def leader_and_readiness() -> tuple[str | None, dict]:
         return cluster.status().get("leader"), cluster.condition("Ready")
 
-    for _ in range(TRIES):
+    def scenario() -> None:
         eventually(lambda: cluster.whole(3) and cluster.status()["registered"] == "2/2", "all is as it should be", CHANGE)
         before = leader_and_readiness()
         with traffic(*ends, BUSY) as flow:
             counted, actor = writes_counted(bed, operator), operator.acts()
             _, start = bed.requests(operator.account)
             goal = flow.sent + BUSY * QUIET
-            eventually(lambda goal=goal: flow.sent >= goal, f"{BUSY * QUIET} messages are sent", within=2 * QUIET)
+            eventually(lambda: flow.sent >= goal, f"{BUSY * QUIET} messages are sent", within=2 * QUIET)
             same = (writes_counted(bed, operator), operator.acts()) == (counted, actor)
             entries, _ = bed.requests(operator.account, since=start)
-        writes = {entry["objectRef"]["resource"] for entry in entries if entry["verb"] not in ("get", "list", "watch")}
-        if same and writes <= {"leases"}:
+
+        writes = [entry["requestURI"] for entry in entries if entry["verb"] not in ("get", "list", "watch")]
+        writes = [uri for uri in writes if "/leases" not in uri]
+        if same and not writes:
             return
+
         # A machine that stood still made members and bridges change, which the status tells of, up to ten seconds later.
+        assert all("/status" in uri or "/events" in uri for uri in writes), writes
         assert flow.longest_gap() > STALL or leader_and_readiness() != before, f"written without a cause: {writes}"
-        record_property("second_try", "the machine stalled")
-    pytest.fail(f"this machine stood still in each of {TRIES} tries")
+        raise MissedDeadline(f"members stalled; the longest gap between messages was {flow.longest_gap():.2f} s")
+
+    with_second_try(scenario, record_property)
 
 
 def test_a_lost_node_is_named_and_the_others_go_on_until_it_is_back(

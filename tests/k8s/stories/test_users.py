@@ -11,6 +11,7 @@ from chart import Operator
 from chatting import DIRECT, DOMAIN, JULIET, ask, connect, juliet_at, transfer
 from raw_client.protocol import Refused
 from clusters import Cluster
+from deadlines import MissedDeadline, with_second_try
 from pki import Authority
 
 from bed import Bed, eventually
@@ -19,8 +20,6 @@ from bed import Bed, eventually
 CHANGE = 60
 #: The kubelet refreshes a volume within about a minute, a member looks every ten seconds.
 REFRESHED = 180
-#: Tries at a time in which nothing happens to the members.
-TRIES = 3
 
 
 @pytest.fixture(scope="module")
@@ -170,17 +169,20 @@ def test_an_operator_that_begins_anew_finds_all_as_it_should_be_and_writes_nothi
     def members() -> tuple[str | None, dict]:
         return cluster.status().get("leader"), cluster.condition("Ready")
 
-    cluster.becomes_published()
-    for _ in range(TRIES):
+    def scenario() -> None:
         cluster.becomes_whole(3)
         before = members()
         writes = writes_after_a_restart(bed, operator, cluster)
+        if not writes:
+            return
+
         # On a busy machine members elect, or answer late, and the status must tell of that.
-        if not writes or members() == before:
-            break
         assert all("/status" in uri or "/events" in uri for uri in writes), writes
-        record_property("second_try", "the leader or the readiness changed meanwhile")
-    assert writes == []
+        assert members() != before, f"written without a cause: {writes}"
+        raise MissedDeadline("a member answered too late, so the leader or the readiness changed")
+
+    cluster.becomes_published()
+    with_second_try(scenario, record_property)
 
 
 def test_history_and_files_reach_a_member_with_a_new_volume(bed: Bed, cluster: Cluster) -> None:
