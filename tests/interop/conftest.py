@@ -4,7 +4,6 @@ Environment: `XMPP_BIN` is the directory of the binaries (default: the newest of
 Nothing here sleeps to let something happen: every wait looks for its condition and has a ceiling.
 """
 
-import asyncio
 import inspect
 import os
 import sys
@@ -20,7 +19,7 @@ import workers  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
 from domain_controller import samba  # noqa: E402, F401
 from durations import Durations  # noqa: E402
-from harness import TOLERANT, Authority, Cluster, Harness  # noqa: E402
+from harness import STALL_TOLERANT, TOLERANT, Authority, Cluster, Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from raw_client.stream import Stream  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
@@ -65,7 +64,8 @@ def harness(tmp_path, free_ports):
 def shared_cluster(request, tmp_path_factory):
     """Each file has its own, so no test depends on which files its worker ran before."""
     directory = tmp_path_factory.mktemp("cluster")
-    settings = ["[clients]\nanonymous = true", *getattr(request.module, "CLUSTER_SETTINGS", [TOLERANT])]
+    timing = TOLERANT if request.node.get_closest_marker("harms") else STALL_TOLERANT
+    settings = ["[clients]\nanonymous = true", *getattr(request.module, "CLUSTER_SETTINGS", [timing])]
     internal = Authority(directory, "internal-ca")
     size = getattr(request.module, "CLUSTER_SIZE", 3)
     with ports.block() as port, Cluster(directory, binaries(), port, size=size, settings=settings, internal=internal) as made:
@@ -122,12 +122,7 @@ def pytest_runtest_makereport():
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem):
-    """Runs a test that is a coroutine, and leaves none of its connections behind.
-
-    A node that the machine does not let run for `timing.silence` is declared down and its streams end, which no
-    test can tell from a fault. So a test that fails while that happened, though it harmed no node, has a second try.
-    A test that hangs has none.
-    """
+    """Runs a test that is a coroutine, and leaves none of its connections behind. No test has a second try."""
     if not inspect.iscoroutinefunction(pyfuncitem.obj):
         return None
     names = pyfuncitem._fixtureinfo.argnames
@@ -143,18 +138,5 @@ def pytest_pyfunc_call(pyfuncitem):
                 stream.abort()
             Stream.opened.clear()
 
-    cluster = arguments.get("cluster")
-    if not isinstance(cluster, Cluster) or pyfuncitem.get_closest_marker("harms"):
-        bounded.run(run(), ceiling)
-        return True
-    before = cluster.downs()
-    try:
-        bounded.run(run(), ceiling)
-    except Exception as failure:
-        if cluster.downs() == before:
-            raise
-        pyfuncitem.user_properties.append(("second_try", f"a node was declared down; the first try ended with {failure!r:.200}"))
-        asyncio.run(cluster.whole())
-        cluster.tidy()
-        bounded.run(run(), ceiling)
+    bounded.run(run(), ceiling)
     return True

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from authority import Authority
-from cluster import TOLERANT, Cluster
+from cluster import STALL_TOLERANT, TOLERANT, Cluster
 from foreign import need
 from node import DOMAIN, Bridge, Node, contents
 from raw_client.protocol import SASL, Ended, client_header, encoded, trusting
@@ -31,8 +31,8 @@ from raw_client.stream import Stream
 from waiting import CEILING, LOOK, eventually, wait_until
 
 __all__ = [
-    "CEILING", "DOMAIN", "LOOK", "PYTHON", "SASL", "TOLERANT", "Authority", "Bridge", "Cluster", "Ended", "Harness", "Node", "Server",
-    "Stream", "client_header", "contents", "encoded", "eventually", "need", "trusting", "wait_until",
+    "CEILING", "DOMAIN", "LOOK", "PYTHON", "SASL", "STALL_TOLERANT", "TOLERANT", "Authority", "Bridge", "Cluster", "Ended", "Harness",
+    "Node", "Server", "Stream", "client_header", "contents", "encoded", "eventually", "need", "trusting", "wait_until",
 ]
 
 Server = Cluster | Node

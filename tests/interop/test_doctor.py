@@ -13,13 +13,13 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from diagnosis import Report, run
-from harness import CEILING, TOLERANT, Authority, Harness, eventually
+from harness import CEILING, STALL_TOLERANT, Authority, Harness, eventually
 from raw_client.stream import Stream
 from zone import records, serving
 
 #: Until a bridge counts as gone, or as silent, and some more.
 LONG = 3 * CEILING
-CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
+CLUSTER_SETTINGS = [STALL_TOLERANT, 'timing.barrier_timeout = "3s"']
 
 
 @pytest.fixture(scope="module", autouse=True)
