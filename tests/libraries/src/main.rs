@@ -1,4 +1,5 @@
-//! Code written against release 0.4.0 of the two public libraries. It is compiled, but never run.
+//! Code written against the releases of the two public libraries. It is compiled once for each
+//! shape of `xmpp-node-api`, but never run.
 //!
 //! It builds each struct and variant with all fields, matches each enum without a wildcard, calls
 //! each function, and requires each trait. A compile error here is a breaking change: fix the
@@ -22,8 +23,15 @@ macro_rules! implements {
 
 #[rustfmt::skip]
 mod bridge;
+#[cfg(not(feature = "v0_5"))]
 #[rustfmt::skip]
 mod node_api;
+#[cfg(not(feature = "v0_5"))]
+#[rustfmt::skip]
+mod node_api_added_in_0_5;
+#[cfg(feature = "v0_5")]
+#[rustfmt::skip]
+mod node_api_v0_5;
 
 fn any<T>() -> T {
     unreachable!("this code is never run")

@@ -11,7 +11,9 @@
 //! adds the fields, variants and requests of 0.5. Enable it only in a program, not in a library,
 //! because Cargo enables a feature for all crates of a build.
 //!
-//! Either shape works with nodes of later releases: see [`admin::compatibility`].
+//! Both shapes are final, and work with nodes of later releases: see [`admin::compatibility`].
+//! Later fields, variants and requests are stable only as JSON. Their types are behind the feature
+//! `internal`, which is only for this workspace and changes without notice.
 
 pub mod address;
 pub mod admin;
