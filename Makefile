@@ -1,19 +1,20 @@
 # The only front door: `make help` lists what there is. Everything longer than a line is a script in scripts/.
 
-# Intermediate artefacts outlive the clone; the binaries are in it, under target/. Results of tests are never kept.
-export CARGO_BUILD_BUILD_DIR ?= $(HOME)/.cache/xmpp-cluster/build
+# Third-party software and earlier releases, which all clones share.
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
+# Optimised programs must not get the features of tests.
+WORKSPACE := --workspace --exclude xmpp-test-features
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down test test-all test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
-	@scripts/require && scripts/claim
-	@[ -e "$$CARGO_BUILD_BUILD_DIR/demo/deps" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
+	@scripts/require
+	@[ -e "$(TARGET)/demo/deps" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
 	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
@@ -25,28 +26,32 @@ cluster-down: ## remove that Kubernetes with all its data
 	@scripts/cluster down
 
 test: ## run unit tests, simulations and clusters of real processes; needs no root and installs nothing
-	@scripts/require test && scripts/claim && scripts/test
+	@scripts/require test && scripts/test
 
 test-all: ## the same, and third-party software, earlier releases and Kubernetes; first says what it installs and changes
-	@scripts/require test && scripts/test-setup && scripts/claim && scripts/test all
+	@scripts/require test && scripts/test-setup && scripts/test all
+
+test-full: ## the same, and the slow tests, benchmarks and monitoring; needs traefik, Go and micromamba
+	@scripts/require test && scripts/test-setup && scripts/setup slow monitoring
+	@XMPP_SLOW=1 XMPP_K8S_ALL=1 scripts/test all benchmarks monitoring
 
 test-quick: ## run only unit tests and simulations
-	@scripts/require test && scripts/claim && scripts/test quick
+	@scripts/require test && scripts/test quick
 
 test-bench: ## run each benchmark briefly, to check that it works
-	@scripts/require test && scripts/claim && scripts/test benchmarks
+	@scripts/require test && scripts/test benchmarks
 
 interop: ## run only the tests with third-party software, and update docs/reference/interop.md
 	-@scripts/setup base interop
-	@scripts/require test && scripts/claim && XMPP_WRITE_DOCUMENTS=1 scripts/test interop
+	@scripts/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test interop
 
 interop-slow: ## run the slow tests with third-party software; needs traefik and micromamba
 	-@scripts/setup base interop slow
-	@scripts/require test && scripts/claim && PYTEST_ADDOPTS='-m slow' scripts/test interop
+	@scripts/require test && PYTEST_ADDOPTS='-m slow' scripts/test interop
 
 conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write docs/reference/conformance.md
 	@scripts/setup base interop conformance
-	@scripts/require test && scripts/claim && scripts/build
+	@scripts/require test && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
 	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q --tb=no tests/interop --prosody
@@ -56,19 +61,17 @@ fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one 
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest
 	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
-	@scripts/require test && scripts/claim && tests/k8s/e2e $(ARGS)
+	@scripts/require test && tests/k8s/e2e $(ARGS)
 
 e2e-all: ## the same, and the slow ones with cert-manager, ExternalDNS, Traefik and SeaweedFS; needs Go and micromamba
 	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
-	@scripts/require test && scripts/claim && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
+	@scripts/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
 
 memory: ## measure the operator's memory with 50 clusters at a real API server
 	@scripts/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"
 
 monitoring: ## test alerts, each query of the dashboard, and Argo CD's health script; needs prometheus and lua5.4 from Debian
-	@scripts/require test && scripts/claim && scripts/build xmpp-demo xmpp-node
-	XMPP_BIN=$(TARGET)/debug PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/k8s/requirements.txt)/bin/python \
-		-m pytest -p no:cacheprovider -q -ra tests/monitoring
+	@scripts/require test && scripts/test monitoring
 
 images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=quick builds faster
 	@scripts/require && scripts/images $(TARGET)/images
@@ -80,10 +83,10 @@ man: release ## write manual pages and shell completions to target/man and targe
 	scripts/pages $(TARGET) $(TARGET)/release
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
-	@scripts/require python && scripts/claim && scripts/verify $(ARGS)
+	@scripts/require python && scripts/verify $(ARGS)
 
 fix: ## correct what `make verify` can correct, and write the generated documents
-	@scripts/require python && scripts/claim && scripts/fix
+	@scripts/require python && scripts/fix
 
 bench: benchmarks ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
 	$(SHIPPED) && $(TARGET)/release/xmpp-bench $(ARGS)
@@ -99,11 +102,11 @@ pgo: benchmarks ## record the profile that guides the compiler for packages and 
 
 .PHONY: release benchmarks dist
 release:
-	@scripts/require && scripts/claim
-	cargo build --release --locked --workspace --bins
+	@scripts/require
+	cargo build --release --locked $(WORKSPACE) --bins
 benchmarks:
-	@scripts/require && scripts/claim
-	cargo build --release --locked --workspace --bin xmpp-bench --bin xmpp-bench-failover
+	@scripts/require
+	cargo build --release --locked $(WORKSPACE) --bin xmpp-bench --bin xmpp-bench-failover
 dist:
-	@scripts/require && scripts/claim
-	cargo build --profile dist --locked --workspace --bin xmpp-node --bin xmpp-bench
+	@scripts/require
+	cargo build --profile dist --locked $(WORKSPACE) --bin xmpp-node --bin xmpp-bench

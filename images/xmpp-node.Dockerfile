@@ -4,7 +4,7 @@
 FROM docker.io/library/rust:1.95.0-bookworm AS build
 WORKDIR /src
 COPY . .
-ENV XMPP_CACHE=/cache CARGO_HOME=/cargo
+ENV CARGO_TARGET_DIR=/cache CARGO_HOME=/cargo
 ARG XMPP_COMMIT
 # release, quick or dist. The mounts need BuildKit.
 ARG XMPP_PROFILE=release

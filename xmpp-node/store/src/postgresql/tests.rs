@@ -108,12 +108,14 @@ fn open(url: &str, cluster: &str, epochs: &[(u64, u64)]) -> Postgresql {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn passes_the_suite() {
     let mut server = Running::start();
     suite::run(&mut || Box::new(open(&server.url(), "one", &[(7, 0)])));
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn serves_one_history_of_one_cluster() {
     let mut server = Running::start();
     let url = server.url();
@@ -175,6 +177,7 @@ fn serves_one_history_of_one_cluster() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn a_write_that_has_waited_for_the_upgrade_succeeds() {
     let mut server = Running::start();
     let url = server.url();
@@ -199,6 +202,7 @@ fn a_write_that_has_waited_for_the_upgrade_succeeds() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn a_database_is_left_alone_until_its_restore_has_ended() {
     let mut server = Running::start();
     let url = server.url();
@@ -246,6 +250,7 @@ fn a_database_is_left_alone_until_its_restore_has_ended() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn hosts_are_chosen_by_their_contents_and_each_failure_is_named() {
     let mut servers = [Running::start(), Running::start()];
     let urls = servers.each_mut().map(Running::url);
@@ -313,6 +318,7 @@ fn pages_to_the_oldest_row(database: &Postgresql, query: &Query) -> u64 {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: make test-all"]
 fn an_ordinary_role_migrates_in_steps_and_old_rows_become_cheap_to_find() {
     let mut server = Running::start();
     let admin = server.url();
