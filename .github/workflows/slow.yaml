@@ -33,6 +33,15 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: make test-bench
+  install:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # Cargo cannot clone a shallow repository
+      - run: cargo install --locked --git "file://$PWD" xmpp-cluster
+      - run: for program in xmpp-node xmpp pki callbridge; do "$program" --version; done
   seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

@@ -14,7 +14,7 @@ use crate::saved_settings::SavedSettings;
 
 /// Connects a Call Bridge to an XMPP cluster, with automatic failover.
 #[derive(Debug, Parser)]
-#[command(version = xmpp_node_api::version::VERSION)]
+#[command(name = "callbridge", version = xmpp_node_api::version::VERSION)]
 pub(crate) struct Arguments {
     /// Service binding directory that contains the files `name`, `domain`, `secret`, `ca.crt`, `srv` and `server`.
     /// Other flags override these files
