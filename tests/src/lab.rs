@@ -3,7 +3,8 @@
 //!
 //! Every wait ends with an observed state or after [`PATIENCE`]. Nothing here measures speed.
 
-use std::path::Path;
+use std::fmt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -121,8 +122,11 @@ impl Lab {
                 // Another program has taken a port since the search.
                 Err(DemoError::Port { .. }) if attempt < 3 => {}
                 Err(error) => {
-                    let kept = dir.keep();
-                    return Err(error).context(format!("see {}", kept.display()));
+                    let directory = dir.keep();
+                    return match error {
+                        DemoError::Late { .. } => Err(error).context(MissedDeadline { directory }),
+                        _ => Err(error).context(format!("see {}", directory.display())),
+                    };
                 }
             }
         }
@@ -335,6 +339,27 @@ impl Lab {
             .lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         Ok(line.with_context(|| format!("no metric {name}"))?.parse()?)
+    }
+}
+
+/// A new cluster did not start in time, as can happen on a busy machine.
+///
+/// This is the only error after which `scripts/test-rust` repeats a test. Later waits never return
+/// it: a test that ends there skips its final count, so a repetition could hide a lost message.
+#[derive(Debug)]
+pub struct MissedDeadline {
+    /// The directory with the logs of the nodes.
+    pub directory: PathBuf,
+}
+
+impl fmt::Display for MissedDeadline {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The runner is another process, and recognises the error by the name of its type.
+        write!(
+            f,
+            "MissedDeadline: the cluster did not start in time; see {}",
+            self.directory.display()
+        )
     }
 }
 

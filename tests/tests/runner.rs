@@ -6,6 +6,7 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
+use xmpp_tests::lab::MissedDeadline;
 
 const TESTS: &str = r#"
 mod cluster {
@@ -22,8 +23,25 @@ mod cluster {
     }
     #[test]
     fn is_broken() { panic!("always") }
+    fn is_first_try(test: &str) -> bool { std::fs::create_dir(test).is_ok() }
+    type Outcome = Result<(), std::fmt::Arguments<'static>>;
+    const LATE: Outcome = Err(format_args!("MISSED_DEADLINE"));
     #[test]
-    fn is_flaky() { assert!(std::fs::create_dir("tried").is_err(), "at first") }
+    fn is_flaky() { assert!(!is_first_try("flaky"), "at first") }
+    #[test]
+    fn is_late_always() -> Outcome { LATE }
+    #[test]
+    fn is_late_once() -> Outcome { if is_first_try("late") { LATE } else { Ok(()) } }
+    #[test]
+    fn is_late_with_a_panic() -> Outcome {
+        if !is_first_try("panic") { return Ok(()) }
+        let _ = std::thread::spawn(|| panic!("in a task")).join();
+        LATE
+    }
+    #[test]
+    fn loses_a_message_once() -> Outcome {
+        if is_first_try("loss") { Err(format_args!("not within 20s: traffic flows")) } else { Ok(()) }
+    }
     #[test]
     #[ignore = "too slow"]
     fn is_ignored() {}
@@ -33,10 +51,12 @@ mod cluster {
 "#;
 
 #[test]
-fn a_test_that_hangs_is_killed_with_its_processes_and_the_table_names_it() -> Result<()> {
+fn a_hanging_test_is_killed_and_only_a_missed_deadline_gets_a_second_try() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let at = |name: &str| dir.path().join(name);
-    fs::write(at("sample.rs"), TESTS)?;
+    let directory = "logs".into();
+    let late = MissedDeadline { directory }.to_string();
+    fs::write(at("sample.rs"), TESTS.replace("MISSED_DEADLINE", &late))?;
     fs::write(at("Cargo.toml"), r#"name = "xmpp-tests""#)?;
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--test", "--out-dir"]);
@@ -64,14 +84,48 @@ fn a_test_that_hangs_is_killed_with_its_processes_and_the_table_names_it() -> Re
     let table = String::from_utf8_lossy(&ran.stdout).replace("xmpp-tests::cluster::", "");
     for part in [
         "Not run:\n  is_ignored: too slow",
-        "Second try:\n  is_flaky: at first",
+        &format!("Second try:\n  is_late_always: {late}\n  is_late_once: {late}\n\n"),
         "Failed:\n  hangs_in_its_clean_up: timeout after",
-        "  is_broken: always\n  crashed: exit code 9",
-        "\n2 passed, 3 failed\n",
+        "  is_broken: always\n  is_flaky: at first\n  is_late_always: ",
+        "  is_late_with_a_panic: in a task\n",
+        "  loses_a_message_once: not within 20s: traffic flows\n  crashed: exit code 9",
+        "\n2 passed, 7 failed\n",
     ] {
         ensure!(table.contains(part), "{part}: {ran:?}");
     }
     let daemon = fs::read_to_string(at("daemon"))?;
     ensure!(!Path::new("/proc").join(daemon).exists());
+    Ok(())
+}
+
+#[test]
+fn the_report_adds_up_the_cpu_time_of_each_tier() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let case = |tier: &str, cpu: u32| {
+        format!(
+            "<testcase name='{tier}'><property name='tier' value='{tier}'/>\
+             <property name='cpu' value='{cpu}'/></testcase>"
+        )
+    };
+    let suite = |core, part| format!("<suite>{}{}</suite>", case("core", core), case("2", part));
+    for (name, text) in [
+        ("steps", "checks 0 1\ninterop 0 1\ne2e 0 1\n"),
+        ("checks.cpu", "7 2"),
+        ("interop.cpu", "100 0"),
+        ("interop.xml", &suite(50, 30)),
+        // Pods are not descendants of the step, so only the stories know their time.
+        ("e2e.cpu", "1 0"),
+        ("e2e.xml", &suite(5, 9000)),
+    ] {
+        fs::write(dir.path().join(name), text)?;
+    }
+
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-report");
+    let ran = Command::new(script).arg(dir.path()).output()?;
+    ensure!(ran.status.success(), "{ran:?}");
+
+    let tiers = r"\nchecks +9 s +\d+ s\ncore +75 s +\d+ s\npart 2 +9030 s +\d+ s +over budget\n";
+    let report = String::from_utf8(ran.stdout)?;
+    ensure!(regex::Regex::new(tiers)?.is_match(&report), "{report}");
     Ok(())
 }
