@@ -95,9 +95,7 @@ async def undisturbed(cluster, attacked):
         over.set()
         await talking
     assert max(pair.delays) < PATIENCE, f"the slowest of {len(pair.delays)} messages took {max(pair.delays):.1f} s"
-    # A node that the machine did not let run for `timing.silence` counts as down, and sends its peers elsewhere.
-    # That has nothing to do with the attack, so it is let pass once.
-    assert pair.ended in ([], ["system-shutdown"]), f"streams ended: {pair.ended}"
+    assert not pair.ended, f"streams ended: {pair.ended}"
 
 
 async def dial(node, source=ATTACKER, **options):

@@ -194,9 +194,10 @@ class Samples:
         for node in self.nodes:
             for _ in range(LOOKS):
                 still, different = self.look(node)
-                if not different:
+                # The term and the applied state cannot change back, so a difference in them is never a matter of timing.
+                if not different or any(name in {"term", *APPLIED} for _, name in different):
                     break
-            else:
+            if different:
                 self.disagreed.append(f"{phase}: of {node.name}, by reader: {different}")
             kind = "at rest" if still == FACTS else "under traffic"
             self.seen[phase, node.name] += 1

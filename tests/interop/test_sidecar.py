@@ -11,7 +11,7 @@ import time
 from contextlib import contextmanager
 
 import pytest
-from slixmpp.exceptions import IqError, IqTimeout
+from slixmpp.exceptions import IqError
 
 from components import Component
 from harness import CEILING, eventually
@@ -76,12 +76,12 @@ async def disco(asker, jid, within=1.0):
 
 
 async def answering(asker, jid):
-    """Asks until there is an answer; one second each, ten in all."""
+    """Asks again after an error, which is the answer until the gateway has connected. No request may be lost."""
     deadline = time.monotonic() + CEILING
     while time.monotonic() < deadline:
         try:
-            return await disco(asker, jid)
-        except (IqError, IqTimeout):
+            return await disco(asker, jid, CEILING)
+        except IqError:
             await asyncio.sleep(0.1)
     raise AssertionError(f"{jid} does not answer")
 

@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 import pytest
-from slixmpp.exceptions import IqError, IqTimeout
+from slixmpp.exceptions import IqError
 
 import foreign
 from clients import Client
@@ -71,13 +71,11 @@ class User(Client):
             self.answers.append((message["id"], reply.get("id")))
 
     async def ask(self, what, *arguments, **options):
-        """Asks until there is an answer; two seconds each."""
+        """Asks again after an error that says that slidge is absent. No request may be lost."""
         deadline = time.monotonic() + 6 * CEILING
         while time.monotonic() < deadline:
             try:
-                return await what(*arguments, timeout=2, **options)
-            except IqTimeout:
-                continue
+                return await what(*arguments, timeout=6 * CEILING, **options)
             except IqError as error:
                 # Before slidge is there, and while its side-car has no stream for longer than the cluster waits.
                 if error.condition not in ("remote-server-timeout", "service-unavailable"):
