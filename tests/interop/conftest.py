@@ -1,6 +1,7 @@
 """Third-party software and raw streams against real nodes. harness.py says how a test gets them.
 
 Environment: `XMPP_BIN` is the directory of the binaries (default: the newest of the target directory's profiles).
+`XMPP_PARTS` selects tiers (see tiers.py), and `XMPP_SLOW=1` adds the slow tests.
 Nothing here sleeps to let something happen: every wait looks for its condition and has a ceiling.
 """
 
@@ -19,11 +20,13 @@ import workers  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
 from domain_controller import samba  # noqa: E402, F401
 from durations import Durations  # noqa: E402
+from exclusive import Exclusive  # noqa: E402
 from harness import STALL_TOLERANT, TOLERANT, Authority, Cluster, Harness  # noqa: E402
 from judges import Table  # noqa: E402
 from raw_client.stream import Stream  # noqa: E402
 from reference import Comparison, Prosody  # noqa: E402
 from sites import recent_logs  # noqa: E402
+from tiers import Tiers  # noqa: E402
 
 #: Ceiling of one test, seconds.
 TEST_CEILING = 180
@@ -101,9 +104,16 @@ def pytest_xdist_auto_num_workers(config):
 
 
 def pytest_configure(config):
-    config.option.markexpr = config.option.markexpr or ("reference" if config.option.prosody else "not slow")
-    if config.option.markexpr == "slow":
+    adds_slow = os.environ.get("XMPP_SLOW") == "1"
+    usual = "" if adds_slow else "not slow"
+    config.option.markexpr = config.option.markexpr or ("reference" if config.option.prosody else usual)
+    if adds_slow or config.option.markexpr == "slow":
         config.option.reportchars += "P"  # they print measurements
+    if adds_slow:
+        # Slow tests measure latencies.
+        config.pluginmanager.register(Exclusive("slow", lock=__file__))
+
+    config.pluginmanager.register(Tiers("interop"))
     config.pluginmanager.register(Comparison() if config.option.prosody else Table(), "table")
     config.pluginmanager.register(Deadlines(timeout=300))
     config.pluginmanager.register(Durations(config))

@@ -1,7 +1,7 @@
 """A pytest plugin that measures the wall time and CPU time of each test, and starts the longest files first.
 
 The summary lists the longest files, and the JUnit report has the property `cpu` for each test. The order comes from `durations.txt`
-beside `pytest.ini`. With XMPP_RECORD_DURATIONS=1, a run updates the lines of its files.
+beside `pytest.ini`. With XMPP_RECORD_DURATIONS=1, a run of all tiers updates the lines of its files.
 """
 
 import os
@@ -11,6 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
+
+import tiers
 
 HEADER = "# Seconds of wall time and of CPU time. A run with XMPP_RECORD_DURATIONS=1 writes this file.\n"
 #: The number of files in the summary.
@@ -77,6 +79,10 @@ class Durations:
     def pytest_sessionfinish(self) -> None:
         if hasattr(self.config, "workerinput") or os.environ.get("XMPP_RECORD_DURATIONS") != "1":
             return
+        # Some files have tests in several tiers.
+        if tiers.selected() != tiers.ALL:
+            return
+
         times = self.recorded | {name: (wall, self.cpu[name]) for name, wall in self.wall.items()}
         rows = [row(name, *times[name]) + "\n" for name in sorted(times) if (self.path.parent / name).exists()]
         self.path.write_text(HEADER + "".join(rows))

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+import tiers
+
 HERE = Path(__file__).parent
 PAGE = HERE.parents[1] / "docs/reference/interop.md"
 
@@ -134,6 +136,11 @@ class Table:
     def pytest_sessionfinish(self, session, exitstatus):
         is_asked = os.environ.get("XMPP_WRITE_DOCUMENTS") == "1" and not hasattr(session.config, "workerinput")
         if not is_asked or exitstatus != 0 or session.config.option.keyword:
+            return
+
+        # The page counts the tests of the core and of all parts, and no others.
+        if tiers.selected() != tiers.ALL or session.config.option.markexpr != "not slow":
+            print(f"\n{PAGE} was not written, because XMPP_PARTS, XMPP_SLOW or -m has changed the selection of tests.")
             return
 
         # Without an error, the page would become outdated unnoticed.

@@ -26,7 +26,7 @@ async def test_delivery(cluster):
 
 
 def test_a_loss_fails_although_a_node_was_declared_down(tmp_path: Path) -> None:
-    result = run_pytest(tmp_path, {"test_loss.py": LOSES_ONCE}, "-p", "conftest")
+    result = run_pytest(tmp_path, {"test_loss.py": LOSES_ONCE}, "-p", "conftest", "test_loss.py")
 
     assert result.code == 1 and "AssertionError: a message was lost" in result.output, result.output
     assert "second_try" not in result.tests["test_delivery"]

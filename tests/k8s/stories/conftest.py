@@ -7,11 +7,9 @@ its condition and has a ceiling.
 Stories mostly wait, so several files run side by side, each with its own namespace and its own release of the operator.
 """
 
-import fcntl
 import os
 import re
 import sys
-from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from subprocess import SubprocessError
@@ -23,25 +21,36 @@ sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[2])]
 from bed import OWN, ROOT, Bed, eventually  # noqa: E402
 from chart import Operator  # noqa: E402
 from component import Component  # noqa: E402
+from cpu_shares import CpuShares, cgroup_seconds, machine_seconds  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
+from exclusive import Exclusive  # noqa: E402
 from outside import Zone, sidecar  # noqa: E402
+from tiers import Tiers  # noqa: E402
 
 #: These files take longest. They begin first, so that the others fill the gaps.
-LONGEST = ["test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates", "test_restarts"]
+LONGEST = [
+    "test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates", "test_restarts", "test_backups",
+    "test_local", "test_quick_start",
+]
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    # The setup of a story includes the wait for its turn, which can take as long as all other stories.
+    config.pluginmanager.register(Tiers("k8s"))
     config.pluginmanager.register(Deadlines(timeout=7200 if os.environ.get("XMPP_K8S_ALL") == "1" else 1800))
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:
     """Installs the release that has the CRD, before the workers begin."""
-    if hasattr(session.config, "workerinput") or session.config.option.collectonly:
+    if session.config.option.collectonly:
         return
     if "XMPP_K8S_BED" not in os.environ:
         pytest.exit("no Kubernetes: run tests/k8s/e2e", returncode=2)
-    Operator(Bed()).install()
+
+    plugins = session.config.pluginmanager
+    plugins.register(Exclusive("alone", lock=os.environ["KUBECONFIG"]))
+    if not hasattr(session.config, "workerinput"):
+        plugins.register(CpuShares(cgroup_seconds if OWN else machine_seconds))
+        Operator(Bed()).install()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -49,14 +58,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if not OWN and (mark := item.get_closest_marker("own")):
             item.add_marker(pytest.mark.skip(reason=f"not on kind: {mark.args[0]}"))
     items.sort(key=lambda item: (bool(item.get_closest_marker("alone")), [*LONGEST, item.path.stem].index(item.path.stem)))
-
-
-@pytest.fixture(scope="module", autouse=True)
-def turn(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Lets a file that is marked `alone` wait for the others, and the others for it."""
-    with open(os.environ["KUBECONFIG"]) as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX if request.node.get_closest_marker("alone") else fcntl.LOCK_SH)
-        yield
 
 
 @pytest.fixture(scope="session")
