@@ -16,11 +16,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 ---
 # Source: xmpp-operator/templates/bridge-crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -5526,11 +5526,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -5545,11 +5545,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5567,11 +5567,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -5636,11 +5636,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -5659,11 +5659,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5682,11 +5682,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5705,11 +5705,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 spec:
   replicas: 2
   selector:
@@ -5721,11 +5721,11 @@ spec:
       labels:
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/instance: "xmpp-operator"
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: xmpp-cluster
         app.kubernetes.io/managed-by: "Helm"
-        helm.sh/chart: "xmpp-operator-0.5.0"
+        helm.sh/chart: "xmpp-operator-0.6.0"
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -5737,7 +5737,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.5.0"
+          image: "localhost/xmpp-operator:0.6.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5753,7 +5753,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.5.0"
+              value: "localhost/xmpp-node:0.6.0"
             - name: XMPP_LOG
               value: "info"
           ports:
@@ -5799,11 +5799,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -5839,11 +5839,11 @@ metadata:
   labels:
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: xmpp-cluster
     app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.5.0"
+    helm.sh/chart: "xmpp-operator-0.6.0"
 spec:
   policyName: xmpp-operator-copies
   validationActions: ["Deny"]

@@ -66,6 +66,7 @@ impl Release {
             (0, 3) => Some(5),
             (0, 4) => Some(6),
             (0, 5) => Some(7),
+            (0, 6) => Some(8),
             _ => None,
         }
     }

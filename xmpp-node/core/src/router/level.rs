@@ -9,7 +9,7 @@
 //! inline, and keeps the behaviour of lower levels, because old logs are replayed. The snapshots,
 //! digests, quotas and commands of releases 0.1 and 0.2 are in `legacy`.
 //!
-//! docs/how-to/upgrade.md lists what each level brings.
+//! docs/reference/levels.md lists what each level brings.
 
 mod rules;
 
@@ -29,7 +29,7 @@ impl Level {
     /// The lowest level that this build supports.
     pub const OLDEST: Self = Self(0);
     /// The highest level that this build supports.
-    pub const NEWEST: Self = Self(7);
+    pub const NEWEST: Self = Self(8);
 
     /// The next higher level.
     #[must_use]
