@@ -28,6 +28,8 @@ pub(super) const MERGED: [&str; 6] = [
 
 /// The code of release 0.4.0 has written this snapshot. Every module has state in it.
 const LEVEL_6: &[u8] = include_bytes!("../../../testdata/snapshot-9-level-6");
+/// The same for release 0.5.0.
+const LEVEL_7: &[u8] = include_bytes!("../../../testdata/snapshot-9-level-7");
 
 #[test]
 fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
@@ -68,8 +70,35 @@ fn level_7_moves_six_sections_into_their_owners_and_loses_nothing() {
 }
 
 #[test]
+fn a_snapshot_of_level_7_keeps_its_bytes_and_digests() {
+    let router = restored(LEVEL_7).expect("readable");
+    assert_eq!(router.level, Level(7));
+    assert!(snapshot(&router) == LEVEL_7, "it is written otherwise");
+
+    let digests = [router.digest(), router.configuration_digest()];
+    assert_eq!(
+        digests.map(|it| it[..16].to_owned()),
+        ["0cd6500976f5c724", "1f2797b6fe58fbb0"]
+    );
+    assert_eq!(router.persistent_bytes(), 9735);
+}
+
+#[test]
+fn level_8_keeps_the_state_of_level_7() {
+    let before = restored(LEVEL_7).expect("readable");
+    let mut raised = before.clone();
+    let context = &mut Context::new(0, 0, Vec::new());
+    raised.raise(Level(8), context).expect("the next level");
+
+    let mut read = restored(&snapshot(&raised)).expect("readable");
+    assert_eq!(read.digest(), raised.digest());
+    read.level = before.level;
+    assert!(read == before, "the state has changed");
+}
+
+#[test]
 fn the_level_decides_the_version_of_a_section() {
-    for (level, version) in [(5, 1), (6, 1), (7, 2)] {
+    for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3)] {
         let mut router = restored(LEVEL_6).expect("readable");
         router.level = Level(level);
         let mut bytes = snapshot(&router).to_vec();

@@ -60,7 +60,7 @@ impl Place {
     }
 }
 
-fn command(
+pub(super) fn command(
     token: Option<TokenHash>,
     author: &Author,
     (attempt, key): (u64, Option<Key>),

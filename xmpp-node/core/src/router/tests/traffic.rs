@@ -1,10 +1,12 @@
 //! Random traffic at the released levels must lead to the states that those releases reach, after every entry.
 //!
 //! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for levels 0 to 4, with the type names
-//! of that commit, commit b94adc5 for level 5, and for level 6, commit bfe4ffb with the present names of levels.
+//! of that commit, commit b94adc5 for level 5, and for level 6, commit bfe4ffb with the present names of levels. Those of level 7
+//! come from commit fa00323 with a level 8 that had no rules yet.
 
 mod chat;
 mod level_6;
+mod level_7;
 
 use ring::digest::{Context, SHA256};
 
@@ -70,7 +72,12 @@ impl Traffic {
 
     fn stanza(&mut self, from: &str) -> String {
         let which = self.below(self.stanzas.len());
-        let mut text = self.stanzas[which].to_owned();
+        self.fill(self.stanzas[which], from)
+    }
+
+    /// Makes the choices in one of [`STANZAS`], and adds the sender.
+    fn fill(&mut self, template: &str, from: &str) -> String {
+        let mut text = template.to_owned();
         for (name, choices) in [
             ("$to", "$bare/[r|s]"),
             (
@@ -273,6 +280,9 @@ fn run(level: u16, has_chat: bool) -> String {
         if has_chat {
             traffic.start_chat();
         }
+        if has_chat && level >= 7 {
+            traffic.start_level_7();
+        }
         for step in 0..800 {
             traffic.step();
             if has_chat {
@@ -280,6 +290,9 @@ fn run(level: u16, has_chat: bool) -> String {
             }
             if has_chat && level >= 6 {
                 traffic.level_6_step();
+            }
+            if has_chat && level >= 7 {
+                traffic.level_7_step();
             }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
@@ -290,16 +303,21 @@ fn run(level: u16, has_chat: bool) -> String {
             if level >= 6 {
                 all.update(format!("{:?}", (router.deadline(), router.budgets())).as_bytes());
             }
-            if has_chat && level == 6 && step % 8 == 0 {
+            if has_chat && level >= 6 && step % 8 == 0 {
                 tags.extend(section_tags(router));
             }
         }
         assert_eq!(store.cursor > 0, has_chat, "the traffic reaches the store");
     }
-    if has_chat && level == 6 {
-        let missing = MERGED.iter().filter(|it| !tags.contains(**it));
-        assert_eq!(missing.collect::<Vec<_>>(), [&""; 0], "unused sections");
-    }
+
+    let expected: &[&str] = match (has_chat, level) {
+        (true, 6) => &MERGED,
+        (true, 7) => &level_7::SECTIONS,
+        _ => &[],
+    };
+    let missing = expected.iter().filter(|it| !tags.contains(**it));
+    assert_eq!(missing.collect::<Vec<_>>(), [&""; 0], "unused sections");
+
     format!("{:?}", all.finish())[7..23].to_owned()
 }
 
@@ -325,6 +343,12 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_3() {
 fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_4() {
     let expected = ["769657ddb04ea1b5", "f210d7e7379fa266"];
     assert_eq!([false, true].map(|has_chat| run(6, has_chat)), expected);
+}
+
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_5() {
+    let expected = ["c6b244d2937352a9", "fcd1af71dbc33b1c"];
+    assert_eq!([false, true].map(|has_chat| run(7, has_chat)), expected);
 }
 
 #[test]
