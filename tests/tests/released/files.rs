@@ -35,6 +35,7 @@ const SECRETS: [(&str, &str); 4] = [
 ];
 
 #[tokio::test]
+#[ignore = "needs the programs of earlier releases: make test-all"]
 async fn dubious_files_of_the_first_release_keep_working() -> Result<()> {
     let site = Site::new(|_| "")?;
     site.shell(DUBIOUS)?;

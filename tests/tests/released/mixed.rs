@@ -17,6 +17,7 @@ fn the_operator_knows_the_highest_level_of_this_release() {
 }
 
 #[test]
+#[ignore = "needs the programs of earlier releases: make test-all"]
 fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
     let (old, new) = (programs_of("751e93e")?, &this_build()?);
     let site = Site::new(|programs| match programs.ends_with("751e93e") {

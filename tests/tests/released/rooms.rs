@@ -33,6 +33,7 @@ snapshot_log_bytes = 1048576
 "#;
 
 #[test]
+#[ignore = "needs the programs of earlier releases: make test-all"]
 fn nobody_in_a_room_notices_an_upgrade_and_the_way_back() -> Result<()> {
     let (old, new) = (programs_of("bd8e0ee")?, this_build()?);
     let site = Site::new(|_| FURTHER)?;

@@ -8,6 +8,7 @@ use xmpp_demo::site;
 
 /// The demo exits with 1 if a message is lost, doubled or out of order, or if the nodes' ledgers disagree with the bridges' books.
 #[test]
+#[ignore = "needs the programs of earlier releases: make test-all"]
 fn a_cluster_is_upgraded_and_downgraded_under_traffic_without_loss() -> Result<()> {
     let output = Command::new(super::program("xmpp")?)
         .args(["demo", "--rate", "1000", "--every", "1s", "-o", "json"])
