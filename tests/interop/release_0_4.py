@@ -44,7 +44,7 @@ class Level6Cluster(ChatCluster):
 
     def fill(self) -> str:
         file = self.fill_first_part()
-        self.add_level_6_state(2)
+        self.add_numbered_state(2)
         return file
 
     def fill_snapshot_and_log(self) -> str:
@@ -59,7 +59,7 @@ class Level6Cluster(ChatCluster):
 
         self.write_snapshots([host])
         belongings.say_more(self.site(host))
-        self.add_level_6_state(2)
+        self.add_numbered_state(2)
         return file
 
     def fill_first_part(self) -> str:
@@ -74,10 +74,10 @@ class Level6Cluster(ChatCluster):
             say(ann, LOUNGE, body)
         ann.end()
 
-        self.add_level_6_state(1)
+        self.add_numbered_state(1)
         return file
 
-    def add_level_6_state(self, number: int) -> None:
+    def add_numbered_state(self, number: int) -> None:
         """Adds a destroyed room, a local account beside a directory, and a file of a bridge."""
         host, room = self.nodes[0], f"gone{number}@{ROOMS}"
         ann = Client(self.site(host), belongings.ANN)

@@ -10,6 +10,8 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
+import pytest
+
 from belongings import page
 from conftest import binaries
 from former_servers import DOMAIN, ROOMS, Client
@@ -57,12 +59,60 @@ def released_directory(release: type[ChatCluster], backend: str) -> Iterator[Cha
         yield cluster
 
 
+def assert_directory_is_whole_at_both_levels(release: type[ChatCluster], backend: str) -> None:
+    with released_directory(release, backend) as cluster:
+        host = cluster.nodes[0]
+        assert_whole(cluster, backend)
+        status = host.status()
+        assert (status["level"]["current"], status["store"]["backend"]) == (cluster.level, backend)
+
+        wait_until(lambda: host.printed("cluster level raise --yes"), "the level rises")
+        cluster.write_snapshots([host])
+        host.kill()
+        host.start()
+        assert_whole(cluster, backend)
+        assert host.status()["level"]["current"] > cluster.level
+
+
 def assert_backup_is_restored_whole(release: type[ChatCluster], backend: str) -> None:
     files = DATA / release.commit / backend
     with release.configured(binaries()) as cluster:
         cluster.nodes[0].start()
         cluster.nodes[0].printed(f"restore {files / 'xmpp.backup'} --identity {files / 'key'}")
         assert_whole(cluster, backend)
+
+
+def answer(host: Node, programs: Path, command: str) -> object:
+    """A failed command prints no answer. The exit code is ignored, because it also reports that Jitsi is not connected."""
+    done = host.run(programs / "xmpp", "--socket", host.socket, "-o", "json", *command.split())
+    assert done.stdout, done
+    return json.loads(done.stdout)
+
+
+def assert_released_xmpp_manages_this_build(release: type[ChatCluster], reading: list[str], rewriting: list[str], views: list[str]) -> None:
+    # The released `xmpp` runs all commands, also those that fill the cluster.
+    with release.configured(release.programs()) as cluster:
+        host = cluster.nodes[0]
+        host.start(binaries() / "xmpp-node")
+        host.printed("cluster initialize")
+        cluster.enable_chat(None)
+        cluster.fill()
+        assert host.status()["level"]["current"] > cluster.level
+
+        for command in reading:
+            answer(host, host.binaries, command)
+        host.printed(f"data export {cluster.directory / 'export'}")
+        with pytest.raises(ValueError, match="there is no user"):
+            host.printed("user show nobody")
+
+        def settings() -> list[object]:
+            """As the `xmpp` of this build sees them, with the fields that the release does not know."""
+            return [answer(host, binaries(), it) for it in views]
+
+        before = settings()
+        for command in rewriting:
+            answer(host, host.binaries, command)
+        assert_kept(before, settings())
 
 
 class Traffic:

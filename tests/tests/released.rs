@@ -21,7 +21,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 /// The commits of all releases.
-const RELEASES: [&str; 4] = ["751e93e", "bd8e0ee", "b94adc5", "bfe4ffb"];
+const RELEASES: [&str; 5] = ["751e93e", "bd8e0ee", "b94adc5", "bfe4ffb", "fa00323"];
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {

@@ -131,7 +131,7 @@ fn the_node_rejects_an_unknown_field_in_every_part_of_a_request() -> Result<()> 
 
 #[test]
 fn release_0_4_gets_everything_except_what_it_rejects() -> Result<()> {
-    let api = Api::released()?;
+    let api = Api::release_0_4()?;
     for (name, schema) in &api.responses {
         let sent = |growth| -> Result<Vec<Value>> {
             let answers = api.samples(schema, growth).into_iter();

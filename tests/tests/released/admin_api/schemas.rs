@@ -33,9 +33,14 @@ pub(super) enum Growth<'a> {
 }
 
 impl Api {
-    pub(super) fn released() -> Result<Self> {
+    pub(super) fn release_0_4() -> Result<Self> {
         let text =
             include_str!("../../../../xmpp-node/api/src/admin/compatibility/release_0_4.json");
+        Ok(serde_json::from_str(text)?)
+    }
+
+    pub(super) fn release_0_5() -> Result<Self> {
+        let text = include_str!("../data/fa00323/admin-api.json");
         Ok(serde_json::from_str(text)?)
     }
 
