@@ -15,7 +15,7 @@ from typing import Any, Self
 from harness import CEILING, DOMAIN, wait_until
 
 #: The commit of the last release.
-LAST_RELEASE = "bfe4ffb"
+LAST_RELEASE = "fa00323"
 
 
 def released(commit: str) -> Path:

@@ -1,5 +1,6 @@
-"""A script of administration commands has the same effect with the last release and with this build."""
+"""A script of administration commands has the same effect with each release since 0.4.0 and with this build."""
 
+import re
 import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -10,6 +11,9 @@ import pytest
 from harness import DOMAIN, Authority, Harness, wait_until
 from installation import LAST_RELEASE, Installation, released
 
+#: The highest level of each release.
+LEVELS = {"bfe4ffb": 6, "fa00323": 7}
+
 #: Commands that the script may omit. A command of the release that is neither here nor in the script fails the test.
 OMITTED = {
     "they change nothing": """
@@ -17,18 +21,18 @@ OMITTED = {
         backup list, backup show, backup verify, cluster dns, cluster level, cluster status, callbridge show, domain show, erasure list,
         federation links, federation reports, federation test, jitsi conferences, jitsi haproxy, jitsi list, jitsi show, jitsi status,
         room list, room service show, store status, store usage, web show, acme status, abuse top, abuse find-messages,
-        abuse list-rooms, abuse show-file""",
+        abuse list-rooms, abuse show-file, app events, app show""",
     "they change data or sessions, and no setting": """
         data import, erasure cancel, erasure now, federation dismiss, store accept-gap, abuse delete-file, abuse delete-message,
         abuse delete-offline, abuse destroy-rooms, user end-session, user invite, user invitation remove, user link, user reset-password,
-        user revoke-device, acme retry, reload""",
+        user revoke-device, acme retry, reload, announce""",
     "they create, repair or end a cluster or a member": """
         init, invite, join, reset, restore, demo, cluster initialize, cluster join, cluster level raise, cluster reach, cluster recover,
         cluster remove, cluster skip, cluster transfer-leader""",
 }
 
 #: Keys whose values may be reworded, or differ between two runs of one build.
-VOLATILE = {"message", "created", "since", "at", "bytes", "used", "cursor", "last", "memory_bytes", "next_attempt"}
+VOLATILE = {"message", "created", "since", "at", "bytes", "used", "cursor", "last", "memory_bytes", "next_attempt", "delivered"}
 
 FILES = {
     "password": "correct horse",
@@ -60,7 +64,8 @@ class Step:
     views: list[str]
 
 
-def script(port: int) -> Iterator[Step]:
+def script(commit: str, port: int) -> Iterator[Step]:
+    """The steps that a release knows."""
     words = {
         "closed": port,
         "free": port + 1,
@@ -70,6 +75,10 @@ def script(port: int) -> Iterator[Step]:
     }
     views = []
     for line in Path(__file__).with_name("administration.txt").read_text().splitlines():
+        since, line = re.fullmatch(r"(?:\[(\d+)\] )?(.*)", line).groups("0")
+        if int(since) > LEVELS[commit]:
+            continue
+
         if line.startswith(">"):
             views = line.removeprefix("> ").split("; ")
         elif line and not line.startswith("#"):
@@ -130,12 +139,12 @@ def differences(old: object, new: object, known: set[str], path: str = "") -> It
         yield f"{path}: {old!r} in the release, {new!r} now"
 
 
-@pytest.fixture
-def release() -> Path:
-    return released(LAST_RELEASE)
+@pytest.fixture(params=["bfe4ffb", LAST_RELEASE], ids=["0.4.0", "last"])
+def release(request: pytest.FixtureRequest) -> Path:
+    return released(request.param)
 
 
-def test_a_script_has_the_same_effect_as_with_the_last_release(release: Path, harness: Harness, port_offset: int) -> None:
+def test_a_script_has_the_same_effect_as_with_a_release(release: Path, harness: Harness, port_offset: int) -> None:
     for name, text in FILES.items():
         (harness.directory / name).write_text("".join(line.strip() + "\n" for line in text.splitlines()))
     authority = Authority(harness.directory)
@@ -143,7 +152,7 @@ def test_a_script_has_the_same_effect_as_with_the_last_release(release: Path, ha
     authority.issue("node", f"DNS:{DOMAIN},DNS:one.{DOMAIN}")
 
     # One after the other, so that both nodes have the same paths and ports.
-    steps, effects = list(script(harness.port)), []
+    steps, effects = list(script(release.name, harness.port)), []
     for programs in release, harness.binaries:
         with Installation(programs, harness.directory / "node", port_offset, "127.0.0.61") as node:
             effects.append([effect(node, step) for step in steps])
@@ -169,8 +178,8 @@ def test_the_script_has_every_command_that_changes_settings(release: Path, tmp_p
 
     def command(line: str) -> str:
         words = "-".join(line.split()) + "-"
-        return max((name for name in pages if words.startswith(name + "-")), key=len)
+        return max((name for name in pages if words.startswith(name + "-")), key=len, default="")
 
-    lines = [line for step in script(0) for line in (step.line, *step.views) if not line.startswith(("node.toml", "settings of"))]
+    lines = [line for step in script(release.name, 0) for line in (step.line, *step.views) if not line.startswith(("node.toml", "settings of"))]
     lines += [line for text in OMITTED.values() for line in text.split(",")]
     assert not commands - set(map(command, lines)), "add these commands to administration.txt"
