@@ -6,6 +6,7 @@ import shlex
 import tomllib
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 import pytest
 from chart import CHART, Operator
@@ -17,12 +18,24 @@ from bed import ROOT, SCRIPTS, Bed, eventually
 # The CRD is the same for all namespaces.
 pytestmark = pytest.mark.alone
 
-PREVIOUS, PREVIOUS_LEVEL = "0.4.0", 6
 CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 ROOM = f"team@conference.{DOMAIN}"
 FILE = bytes(range(256)) * 400
-#: Fields that the previous CRD lacks.
+#: Fields that the CRD of 0.4.0 lacks.
 NEW_FIELDS = {"secretTemplate": {"metadata": {"labels": {"team": "chat"}}}, "networkPolicy": {"serverPeers": []}}
+
+
+@dataclass(frozen=True)
+class Release:
+    version: str
+    level: int
+    #: Whether its CRD has `NEW_FIELDS`.
+    has_new_fields: bool
+
+
+@pytest.fixture(scope="module")
+def previous() -> Release:
+    return Release("0.5.0", level=7, has_new_fields=True)
 
 
 def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> None:
@@ -39,11 +52,11 @@ def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> 
 
 
 @pytest.fixture(scope="module")
-def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
+def operator(bed: Bed, namespace: str, previous: Release) -> Iterator[Operator]:
     """The release that has the CRD, with the previous chart."""
-    release, chart = Operator(bed), SCRIPTS / f"released/xmpp-operator-{PREVIOUS}.tgz"
+    release, chart = Operator(bed), SCRIPTS / f"released/xmpp-operator-{previous.version}.tgz"
     try:
-        helm_upgrade(release, chart, PREVIOUS, "--set-json", f"watchNamespaces={json.dumps([namespace])}")
+        helm_upgrade(release, chart, previous.version, "--set-json", f"watchNamespaces={json.dumps([namespace])}")
         yield release
     finally:
         release.install()
@@ -107,9 +120,9 @@ def identity(cluster: Cluster) -> list[object]:
     return [cluster.identities(), cluster.binding("cb1"), *(service["spec"]["ports"] for service in services)]
 
 
-def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operator: Operator, cluster: Cluster) -> None:
-    eventually(lambda: versions(cluster) == {PREVIOUS}, "the members are old", within=CHANGE)
-    assert "secretTemplate" not in json.dumps(bed.read("crd", "xmppclusters.xmppcluster.dev")["spec"])
+def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operator: Operator, cluster: Cluster, previous: Release) -> None:
+    eventually(lambda: versions(cluster) == {previous.version}, "the members are old", within=CHANGE)
+    assert ("secretTemplate" in json.dumps(bed.read("crd", "xmppclusters.xmppcluster.dev")["spec"])) == previous.has_new_fields
     url = write_chat_data(cluster)
     running, before = processes(cluster), identity(cluster)
 
@@ -127,12 +140,12 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
 
     bed.kubectl(*shlex.split(re.search("`kubectl (.+?)`", update["message"])[1]))
     eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=3 * CHANGE)
-    eventually(lambda: cluster.status()["level"] == PREVIOUS_LEVEL, "a rollback is still possible", within=CHANGE)
+    eventually(lambda: cluster.status()["level"] == previous.level, "a rollback is still possible", within=CHANGE)
     check_chat_data(cluster, "xmpp-1", url)
 
     eventually(lambda: cluster.xmpp("cluster", "level", "raise", "--yes"), "the level is raised", within=CHANGE)
     cluster.wake_operator()
-    eventually(lambda: cluster.status()["level"] > PREVIOUS_LEVEL and cluster.whole(3), "the new level is in force", within=CHANGE)
+    eventually(lambda: cluster.status()["level"] > previous.level and cluster.whole(3), "the new level is in force", within=CHANGE)
     for pod in cluster.uids():
         check_chat_data(cluster, pod, url)
     assert identity(cluster) == before

@@ -1,11 +1,13 @@
 //! This operator takes over healthy clusters of earlier releases, and changes neither their pods nor `Ready`.
 //!
 //! The files in `upgrade/` hold what the program `xmpp-operator` of each release sent to an API server.
+//! `record.py` in that folder writes such a file.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
+use xmpp_core::router::Level;
 
 use super::domains::{requests, secret};
 use super::jitsi::install;
@@ -33,6 +35,11 @@ const V0_4: Release = Release {
     image: "xmpp-node:0.4.0",
     level: 6,
     written: include_str!("upgrade/0.4.0.yaml"),
+};
+const V0_5: Release = Release {
+    image: "xmpp-node:0.5.0",
+    level: 7,
+    written: include_str!("upgrade/0.5.0.yaml"),
 };
 
 /// What a release wrote for a spec.
@@ -172,6 +179,8 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         (V0_3, "jitsi", "127.88.0.82"),
         (V0_4, "bridges", "127.88.0.83"),
         (V0_4, "jitsi", "127.88.0.84"),
+        (V0_5, "bridges", "127.88.63.2"),
+        (V0_5, "jitsi", "127.88.63.3"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         let before = cluster.resources();
@@ -188,7 +197,7 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         assert_eq!(update::image(&cluster.template()), IMAGE);
         assert_eq!(cluster.resources(), before, "{} {spec}", release.image);
 
-        cluster.member.state().level = 7;
+        cluster.member.state().level = Level::NEWEST.0;
         requests(&mut cluster.world, &json!({})).await;
         assert_eq!(cluster.resources(), before);
         assert_eq!(cluster.world.condition("Ready").0, "True");
@@ -202,6 +211,8 @@ async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
         (V0_3, "jitsi", "127.88.0.86"),
         (V0_4, "bridges", "127.88.0.87"),
         (V0_4, "jitsi", "127.88.0.88"),
+        (V0_5, "bridges", "127.88.63.4"),
+        (V0_5, "jitsi", "127.88.63.5"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         cluster.world.image = release.image;
