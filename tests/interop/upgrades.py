@@ -6,7 +6,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager
 from itertools import count
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from conftest import binaries
 from former_servers import DOMAIN, ROOMS, Client
 from harness import Node, wait_until
 from postgres import postgres
+from raw_client.protocol import Silence
 from release_0_3 import ROOT, ChatCluster, restore_dump
 
 from chat.rooms import enter  # isort: skip
@@ -141,8 +142,14 @@ class Traffic:
         for turn in count():
             if not self.runs:
                 return
-            with suppress(OSError, Unexpected):
+
+            try:
                 self.send(self.cluster.nodes[turn % 3])
+            except Silence:
+                # Nodes are only stopped or killed, which ends their streams. An open stream without an answer has lost a stanza.
+                raise
+            except (OSError, Unexpected):
+                pass
             time.sleep(0.1)
 
     @contextmanager
