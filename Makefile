@@ -3,7 +3,7 @@
 # Third-party software and earlier releases, which all clones share.
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
-# Optimised programs must not get the features of tests.
+# Benchmarks must not measure a Tokio with the clock for tests.
 WORKSPACE := --workspace --exclude xmpp-test-features
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
