@@ -3,8 +3,8 @@
 # Third-party software and earlier releases, which all clones share.
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
 TARGET := $(or $(CARGO_TARGET_DIR),target)
-# Benchmarks must not measure a Tokio with the clock for tests.
-WORKSPACE := --workspace --exclude xmpp-test-features
+# Optimised programs must not get the features for tests.
+WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
